@@ -344,11 +344,11 @@ def load_child(target: str, channel: Channel, scratch: str | None) -> Child:
     with suppress(OSError):
         # The file's own imports must already find the simulated clock, because they may keep a reference to it.
         if b"rumormill.asyncio" in Path(target.partition(":")[0]).read_bytes():
-            import_module("rumormill.asyncio._child")
+            import_module("rumormill.asyncio._legacy._child")
     protocol = load(target)
     if "rumormill.asyncio" in sys.modules:
-        from rumormill.asyncio._child import HostsChild
         from rumormill.asyncio._classes import has_hosts
+        from rumormill.asyncio._legacy._child import HostsChild
 
         if has_hosts(protocol):
             return HostsChild(protocol, channel)

@@ -29,6 +29,30 @@ fn explore(handler: &str) -> CommandOutput {
     run(folder.path(), ["explore", "e", "--seeds", "1..3"])
 }
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn a_bare_asyncio_file_shares_its_globals_unless_it_is_isolated() {
+    let folder = folder();
+    let source = "import asyncio\nfrom rumormill.asyncio import Host\nSTARTED = []\n\nclass Node(Host):\n    \
+        async def main(self):\n        STARTED.append(self.me)\n        await asyncio.sleep(1)\n        \
+        assert len(STARTED) > 1, 'alone'\n";
+    std::fs::write(folder.path().join("hosts.py"), source).unwrap();
+    let shared = run(folder.path(), ["run", "hosts.py", "--nemesis=0s"]).expect(0);
+    assert!(shared.err.contains("a verdict can be wrong") && shared.err.contains("--isolate"), "{shared:#?}");
+    for command in ["run", "explore"] {
+        let isolated = run(folder.path(), [command, "hosts.py", "--nemesis=0s", "--isolate"]).expect(1);
+        assert!(!isolated.err.contains("share their globals"), "{isolated:#?}");
+    }
+    run(folder.path(), ["run", "hosts.py", "--nemesis=0s", "--isolate", "--record=isolated"]).expect(1);
+    let replay = run(folder.path(), ["replay", "latest", "--runs=isolated", "--experiments=hosts.py"]);
+    replay.expect(0).expect_stdout(&["identical"]);
+    // What the search has saved needs no option.
+    for file in ["failures/hosts-seed-1.star", "failures/hosts-seed-1.json"] {
+        let replay = run(folder.path(), ["run", file]).expect(1);
+        assert!(format!("{replay:?}").contains("alone"), "{replay:#?}");
+    }
+}
+
 #[test]
 fn abd_write_back_bug_yields_replayable_counterexample() {
     let (folder, examples) = (folder(), root().join("examples/python"));

@@ -9,13 +9,13 @@ use serde_json::Value;
 use crate::code::{files, root};
 
 /// The workbench's crates, and which of the others each may depend on.
-const WORKBENCH: [(&str, &[&str]); 18] = [
+const WORKBENCH: [(&str, &[&str]); 19] = [
     ("core", &[]),
     ("check", &["core"]),
     ("sim", &["core", "check"]),
     ("assert", &[]),
     ("kernel", &["core"]),
-    ("tokio", &["assert", "core", "check", "sim", "kernel", "programs"]),
+    ("tokio", &["assert", "core", "check", "sim", "kernel", "supervisor"]),
     ("fs", &[]),
     ("table", &[]),
     ("images", &[]),
@@ -24,8 +24,9 @@ const WORKBENCH: [(&str, &[&str]); 18] = [
     ("net", &["core", "fs"]),
     ("service", &["core", "fs", "net"]),
     ("experiment", &["core", "compose", "table", "trace"]),
-    ("programs", &["core", "check", "sim", "kernel", "fs", "images"]),
-    ("run", &["core", "check", "sim", "fs", "trace", "net", "experiment", "images", "programs"]),
+    ("supervisor", &["core", "check", "sim", "kernel", "fs", "images"]),
+    ("programs", &["core", "check", "sim", "kernel", "fs", "supervisor"]),
+    ("run", &["core", "check", "sim", "fs", "trace", "net", "experiment", "images", "supervisor", "programs"]),
     ("lab-server", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run"]),
     ("cli", &["core", "check", "sim", "fs", "trace", "net", "experiment", "images", "programs", "run", "lab-server"]),
 ];
@@ -93,6 +94,7 @@ fn crates_depend_only_on_the_layers_below_them() {
 fn every_kind_of_forbidden_dependency_is_detected() {
     for (from, to) in [
         ("crates/sim", "crates/net"),
+        ("crates/supervisor", "crates/programs"),
         ("crates/unlisted", "crates/core"),
         ("crates/lab-server", "systems/store/protocol"),
         ("crates/cli", "compat/protocols"),

@@ -40,10 +40,10 @@ const BANNED: [(&str, &str); 29] = [
 const ALLOWED: [(&str, &str); 11] = [
     ("crates/sim/src/engine/threads.rs", "std::thread"),
     ("crates/sim/src/explore.rs", "std::thread"),
-    ("crates/sim/src/search/case.rs", "println!("),
+    ("crates/sim/src/testing/check.rs", "println!("),
     ("crates/sim/src/search/case.rs", "std::fs"),
-    ("crates/sim/src/search/exhaustive/breadth_first.rs", "std::thread"),
-    ("crates/sim/src/search/remote.rs", "std::time::Instant"),
+    ("crates/sim/src/exhaustive/breadth_first.rs", "std::thread"),
+    ("crates/sim/src/pipeline/remote.rs", "std::time::Instant"),
     ("crates/sim/src/search/rounds.rs", "std::time::Instant"),
     ("crates/sim/src/search/subject/cargo_test.rs", "std::env::var"),
     ("crates/sim/src/search/subject/cargo_test.rs", "std::thread"),

@@ -23,9 +23,7 @@ macro_rules! always {
         if let Some(report) = $crate::SIMULATOR.get() {
             let holds: bool = $condition;
             if !holds {
-                report($crate::Event::Violated(format_args!(
-                    "always! failed at {}:{}: {}", file!(), line!(), format_args!($($message)+)
-                )));
+                report($crate::Event::Violated(concat!(file!(), ":", line!()), format_args!($($message)+)));
             }
             IS_REACHED.call_once(|| _ = report($crate::Event::Reached(NAME)));
         }
@@ -58,7 +56,8 @@ pub static SIMULATOR: OnceLock<fn(Event<'_>) -> bool> = OnceLock::new();
 
 #[doc(hidden)]
 pub enum Event<'a> {
-    Violated(Arguments<'a>),
+    /// The place in the source, and the message.
+    Violated(&'static str, Arguments<'a>),
     Reached(&'static str),
     FaultPoint(&'a str),
 }

@@ -1,6 +1,7 @@
 //! Checks trace properties against a stream of events.
 
-use rumormill_core::property::{Evidence, Monitor, Property, Rule, UNDECIDED, Violation};
+use rumormill_core::facts::Complaint;
+use rumormill_core::property::{Evidence, Monitor, Property, Rule, Violation};
 use rumormill_core::trace::{Event, Kind, Sink};
 use rumormill_core::{Instant, Protocol};
 
@@ -60,18 +61,24 @@ impl TraceChecker {
     pub fn end(&mut self) {
         for (name, place) in &mut self.monitors {
             let Some(mut monitor) = place.take() else { continue };
-            let Err(text) = monitor.end() else {
+            let Err(complaint) = monitor.conclude() else {
                 let has_read =
                     Kind::ALL.into_iter().any(|kind| self.kinds & 1 << kind as u32 != 0 && monitor.reads(kind));
                 self.vacuous.extend((!has_read || monitor.evidence() != Evidence::Seen).then_some(*name));
                 continue;
             };
-            if let Some(why) = text.strip_prefix(UNDECIDED) {
+            if let Complaint::Undecided(why) = complaint {
                 self.vacuous.push(name);
-                self.undecided.push((name, why.into()));
+                self.undecided.push((name, why));
             } else {
                 let property = (*name).to_string();
-                self.violations.push(Violation { property, time: self.last, event: None, peer: 0, text });
+                self.violations.push(Violation {
+                    property,
+                    time: self.last,
+                    event: None,
+                    peer: 0,
+                    text: complaint.into(),
+                });
             }
         }
     }

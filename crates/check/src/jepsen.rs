@@ -263,3 +263,7 @@ impl<'a> Entry<'a> {
         self.refuse(&format!("expected {what}; is this the right model?"))
     }
 }
+
+/// How the note ends that goes with the anomaly `lost` of a set.
+#[doc(hidden)]
+pub const ELEMENTS_LOST: &str = "elements are lost";

@@ -12,7 +12,8 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 
-use rumormill_core::property::{Property, REFUSED};
+use rumormill_core::facts::{ClientCall, Complaint};
+use rumormill_core::property::Property;
 use rumormill_core::{Context, Instant, Protocol, Rng};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -73,14 +74,17 @@ impl<W: Workload> Call<W> {
     }
 
     fn text(id: u64, operation: &W::Operation) -> Option<String> {
-        Some(format!("#{id} {}", serde_json::to_string(operation).ok()?))
+        Some(ClientCall { id, operation: serde_json::to_string(operation).ok()? }.to_string())
     }
 
     /// Parses the text of a call.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
-        let (id, operation) = text.trim().strip_prefix('#')?.split_once(' ')?;
-        Some(Self { id: id.parse().ok()?, operation: serde_json::from_str(operation).ok()? })
+        Self::decode(ClientCall::parse(text)?)
+    }
+
+    fn decode(ClientCall { id, operation }: ClientCall<&str>) -> Option<Self> {
+        Some(Self { id, operation: serde_json::from_str(operation).ok()? })
     }
 
     /// Replies to the client. A call that is never completed may or may not have taken effect.
@@ -122,14 +126,14 @@ pub struct Record<W: Workload> {
 #[must_use]
 pub fn linearizable<P: Protocol, W: Workload>() -> Property<P> {
     let about = "every operation appears to take effect at one instant between its call and its reply";
-    on_history("linearizable", about, |records: &[Record<W>]| match to_history(records) {
-        Some(history) => crate::history::linear::linearizability(&history).naming(|id| Some(id.number)),
+    on_records("linearizable", about, |records: &[Record<W>]| match to_history(records) {
+        Some(history) => crate::history::linear::linearizability(&history).citing(|id| Some(id.number)),
         None => {
             let timed = records.iter().map(|record| {
                 let returned = record.completed.as_ref().map(|(time, _)| *time);
                 Timed { id: record.id, operation: record.clone(), invoked: record.invoked, returned }
             });
-            linearizability_of(&Sequential(W::default()), &timed.collect::<Vec<_>>()).naming(|id| Some(id.number))
+            linearizability_of(&Sequential(W::default()), &timed.collect::<Vec<_>>()).citing(|id| Some(id.number))
         }
     })
 }
@@ -141,10 +145,12 @@ pub fn checked_by<P: Protocol, W: Workload>(
     name: &'static str,
     checker: fn(&SessionHistory) -> Verdict,
 ) -> Property<P> {
-    on_history(name, "the clients' history passes this checker", move |records: &[Record<W>]| {
+    on_records(name, "the clients' history passes this checker", move |records: &[Record<W>]| {
         match to_history(records) {
-            Some(history) => checker(&history).naming(|id| Some(id.number)).map_err(|text| letter_sessions(&text)),
-            None => Err(format!("{REFUSED}the checker does not know these operations; implement Workload::kind")),
+            Some(history) => {
+                checker(&history).citing(|id| Some(id.number)).map_err(|complaint| complaint.reworded(letter_sessions))
+            }
+            None => Err(Complaint::invalid("the checker does not know these operations; implement Workload::kind")),
         }
     })
 }
@@ -156,7 +162,15 @@ pub fn on_history<P: Protocol, W: Workload, V: rumormill_core::property::CheckRe
     about: &'static str,
     check: impl Fn(&[Record<W>]) -> V + Send + Sync + 'static,
 ) -> Property<P> {
-    let check = std::sync::Arc::new(move |records: &[Record<W>]| check(records).verdict());
+    on_records(name, about, move |records: &[Record<W>]| check(records).verdict().map_err(Complaint::parse))
+}
+
+fn on_records<P: Protocol, W: Workload>(
+    name: &'static str,
+    about: &'static str,
+    check: impl Fn(&[Record<W>]) -> Result<(), Complaint> + Send + Sync + 'static,
+) -> Property<P> {
+    let check = std::sync::Arc::new(check);
     Property::on_trace(name, about, move || recorder::Recorder::new(check.clone()))
 }
 

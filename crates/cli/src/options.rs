@@ -96,7 +96,7 @@ pub(crate) fn with_suggestions(mut failure: Failure, command: &str) -> Failure {
         && let Failure::Input(error) = &mut failure
         && let Some(Problems(problems)) = error.downcast_mut()
     {
-        for problem in problems.iter_mut().filter(|problem| problem.message.ends_with("has no such parameter")) {
+        for problem in problems.iter_mut().filter(|problem| problem.is_unknown_parameter()) {
             problem.next = suggest_option(problem, command).or(problem.next.take());
         }
     }
@@ -119,7 +119,7 @@ fn suggest_option(problem: &Problem, command: &str) -> Option<String> {
     if own(&other).any(|option| option == typed) {
         return Some(format!("--{typed} is an option of `{}`, not of `{command}`", other.get_name()));
     }
-    let parameter = problem.next.as_deref().and_then(|next| next.strip_prefix("did you mean ")?.strip_suffix('?'));
+    let parameter = problem.meant_parameter();
     let meant = did_you_mean(&typed, own(&this).chain(parameter))?;
     (Some(meant) != parameter).then(|| format!("did you mean --{meant}?"))
 }

@@ -7,19 +7,19 @@ use std::time::Duration;
 use clap::ValueEnum;
 use rumormill_core::Outcome;
 use rumormill_core::explanation::Explanation;
+use rumormill_core::facts::Refusal;
 use rumormill_core::plan::Fault;
 use rumormill_experiment::{Experiment, Problem, Values};
 use rumormill_run::cluster::{Cluster, Engine, Work};
 use rumormill_run::{Mode, Order, Resolved, StartError, Sweep, Workbench};
-use rumormill_sim::lock_step::wire::REFUSED;
 use rumormill_trace::RunFile;
 
 use super::args::{Choice, Folders, JsonArgs, Seeds, assignments, seed_range, seeds, threads};
 use super::bar::{Bar, RunBar};
-use super::cluster::{self, args::ClusterArgs, args::ReportArgs};
+use super::cluster::args::{ClusterArgs, ReportArgs};
 use super::interrupt::Interrupt;
 use super::run_report::Ended;
-use super::{CommandResult, Context, Exit, Failure, Run, output, search_report, serve, sweep};
+use super::{CommandResult, Context, Exit, Failure, Run, cluster, output, search_report, serve, sweep};
 
 /// Runs with at most this many peers are recorded by default.
 const RECORDED_PEERS_MAX: u32 = 10_000;
@@ -181,8 +181,8 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
         StartError::Record(error) => Failure::input(error),
         other => Failure::run(other),
     })?;
-    if let Some((_, why)) = file.error.as_deref().and_then(|error| error.split_once(REFUSED)) {
-        return Err(Problem::new(why).into());
+    if let Some(refusal) = file.error.as_deref().and_then(Refusal::parse) {
+        return Err(Problem::new(refusal.why()).into());
     }
     let has_passed = file.outcome == Some(Outcome::Completed);
     let changes = has_passed.then(|| workbench.changes_since_saved(&experiment)).flatten();

@@ -7,7 +7,7 @@ use std::ops::Not;
 use serde::Serialize;
 
 #[derive(Clone, Default, Serialize)]
-pub(crate) struct Host {
+pub(crate) struct ServiceHost {
     pub name: String,
     pub image: String,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -57,7 +57,7 @@ pub(crate) struct Host {
     pub notes: Vec<String>,
 }
 
-impl Host {
+impl ServiceHost {
     pub(crate) fn add_alias(&mut self, alias: String) {
         if alias != self.name && !self.aliases.contains(&alias) {
             self.aliases.push(alias);

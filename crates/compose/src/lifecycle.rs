@@ -1,7 +1,7 @@
 //! What follows a service's start: hooks, health checks, restarts and the signal that stops it.
 
 use crate::error::Result;
-use crate::host::{Host, Ready, Restart};
+use crate::host::{Ready, Restart, ServiceHost};
 use crate::node::{Node, Value};
 use crate::notes::Notes;
 use crate::project::Context;
@@ -12,7 +12,7 @@ const SIGNALS: &str = "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PI
     TSTP TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS";
 
 /// The command of a hook, which must run as the service's own does.
-pub(crate) fn hook(hook: &Node, host: &Host, context: &Context) -> Result<Vec<String>> {
+pub(crate) fn hook(hook: &Node, host: &ServiceHost, context: &Context) -> Result<Vec<String>> {
     keys::HOOK.check(hook, context.notes)?;
     let variables = environment::read(hook, context)?;
     // Without `user`, the service runs as its image's. That is unknown here, but root by Docker's default.

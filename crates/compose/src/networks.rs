@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
 use crate::error::Result;
-use crate::host::Host;
+use crate::host::ServiceHost;
 use crate::keys;
 use crate::node::{Node, Value};
 use crate::project::Context;
@@ -44,7 +44,7 @@ fn attachments(service: &Node) -> Result<Vec<Node>> {
     Ok(attachments)
 }
 
-fn add_aliases(host: &mut Host, service: &Node, attachment: &Node, context: &Context) -> Result<()> {
+fn add_aliases(host: &mut ServiceHost, service: &Node, attachment: &Node, context: &Context) -> Result<()> {
     let mut names = vec![host.name.clone()];
     names.extend(service.text_at("container_name")?);
     names.extend(attachment.texts_at("aliases")?);

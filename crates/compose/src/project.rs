@@ -4,7 +4,7 @@ use std::path::Path;
 
 use crate::env_file::{self, Variables};
 use crate::error::{Result, suggest};
-use crate::host::Host;
+use crate::host::ServiceHost;
 use crate::interpolation::{Interpolation, Lookup};
 use crate::node::Node;
 use crate::notes::Notes;
@@ -38,7 +38,7 @@ impl Context<'_> {
     }
 }
 
-pub(crate) fn read(file: &Path, folder: &Path, variables: Lookup) -> Result<Vec<Host>> {
+pub(crate) fn read(file: &Path, folder: &Path, variables: Lookup) -> Result<Vec<ServiceHost>> {
     let mut root = yaml::parse(&indentation::repair(files::read(file)?))?;
     let paths = Paths::new(file, folder, variables("HOME"))?;
     let (defaults, default_notes) = dot_env(&file.with_file_name(DOT_ENV), variables)?;
@@ -88,11 +88,11 @@ fn reduce(name: &str) -> Option<String> {
     (!name.is_empty()).then(|| name.to_owned())
 }
 
-fn hosts(context: &Context) -> Result<Vec<Host>> {
+fn hosts(context: &Context) -> Result<Vec<ServiceHost>> {
     let mut services = active_services(context)?;
     networks::connect(&mut services, context)?;
     dependencies::order(&mut services, context)?;
-    let mut hosts: Vec<Host> = Vec::new();
+    let mut hosts: Vec<ServiceHost> = Vec::new();
     for service in &services {
         for host in service.hosts() {
             if hosts.iter().any(|earlier| earlier.name == host.name) {

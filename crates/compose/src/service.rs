@@ -1,7 +1,7 @@
 //! Reads what a service says about itself, and makes a host of each replica.
 
 use crate::error::Result;
-use crate::host::Host;
+use crate::host::ServiceHost;
 use crate::node::Node;
 use crate::project::{Context, HOSTS_MAX};
 use crate::{environment, keys, lifecycle, mounts, words};
@@ -12,7 +12,7 @@ const NAMESPACES: [(&str, &[&str]); 2] =
 
 pub(crate) struct Service<'a> {
     pub node: &'a Node,
-    pub host: Host,
+    pub host: ServiceHost,
     pub replicas: usize,
 }
 
@@ -24,7 +24,7 @@ impl<'a> Service<'a> {
         check_namespaces(node, context)?;
         check_platform(node)?;
         let command = |key| node.get(key).map(|command| words::read(command, notes)).transpose();
-        let mut host = Host {
+        let mut host = ServiceHost {
             name: node.key.clone(),
             image: image(node, context)?,
             image_folder: context.paths.image_folder(),
@@ -41,7 +41,7 @@ impl<'a> Service<'a> {
             mounts: mounts::read(node, context)?,
             is_server: ["ports", "expose"].iter().any(|key| !node.items_at(key).is_empty()),
             from_compose: true,
-            ..Host::default()
+            ..ServiceHost::default()
         };
         // Docker takes `[""]` for no entry point.
         if let Some(entrypoint) = host.entrypoint.as_mut().filter(|words| **words == [""]) {
@@ -60,9 +60,9 @@ impl<'a> Service<'a> {
         }
     }
 
-    pub(crate) fn hosts(&self) -> impl Iterator<Item = Host> {
+    pub(crate) fn hosts(&self) -> impl Iterator<Item = ServiceHost> {
         self.host_names().into_iter().map(|name| {
-            let mut host = Host { name, ..self.host.clone() };
+            let mut host = ServiceHost { name, ..self.host.clone() };
             host.add_alias(self.host.name.clone());
             host
         })

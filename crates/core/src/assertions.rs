@@ -3,12 +3,6 @@
 /// The name of the property that they all share, and of their coverage item.
 pub const ASSERTIONS: &str = "assertions";
 
-/// In the text of a violation, this follows the name of the assertion.
-pub const FAILS_AT: &str = " fails at ";
-
-/// And this precedes its details.
-pub const WITH_DETAILS: &str = ", with ";
-
 /// The name of the note whose text names an assertion, and whose value is a [`Standing`].
 pub const ASSERTION: &str = "assertion";
 

@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::effects::Observation;
+use crate::facts::Site;
 use crate::plan::Situation;
 use crate::{Effects, Host, Instant, PeerId, Protocol, Rng, Signature};
 
@@ -193,7 +194,7 @@ impl<'a, P: Protocol> Context<'a, P> {
     /// Says that this host has come to one of those, and returns what strikes it there.
     #[doc(hidden)]
     #[must_use]
-    pub fn visit_site(&self, site: &str) -> Option<crate::plan::Strike> {
+    pub fn visit_site(&self, site: &Site) -> Option<crate::plan::Strike> {
         self.host.visit_site(site)
     }
 

@@ -13,17 +13,18 @@ use std::fmt::{self, Debug};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::facts::Payload;
 use crate::{
     Announcement, Context, Init, Launch, Link, Measure, ParameterError, Parameters, PeerId, Protocol, Rng, Wire,
     WireError,
+};
+use adapter::{
+    AnyConfig, AnyMessage, AnyRequest, AnyState, AnyTimer, Input, TypedConfig, TypedMessage, TypedTimer, cast,
 };
 
 mod adapter;
 mod checks;
 
-use adapter::{
-    AnyConfig, AnyMessage, AnyRequest, AnyState, AnyTimer, Input, TypedConfig, TypedMessage, TypedTimer, cast,
-};
 pub use adapter::{Erase, Local, Sendable, Threading};
 pub use checks::{coverage, property};
 
@@ -343,6 +344,10 @@ impl<T: Threading> Wire for Message<T> {
 
     fn former_kind(&self) -> &'static str {
         self.0.former_kind()
+    }
+
+    fn packet_payload(&self) -> Option<Payload> {
+        self.0.packet_payload()
     }
 
     fn community(&self) -> &'static str {

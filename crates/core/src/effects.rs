@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::facts::Site;
 use crate::plan::Situation;
 use crate::{PeerId, Protocol};
 
@@ -179,7 +180,7 @@ pub trait Host {
 
     /// See [`Context::visit_site`](crate::Context::visit_site).
     #[doc(hidden)]
-    fn visit_site(&self, site: &str) -> Option<crate::plan::Strike> {
+    fn visit_site(&self, site: &Site) -> Option<crate::plan::Strike> {
         let _ = site;
         None
     }

@@ -2,13 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The start of the error of a check that could not decide. At the end of a run, such an error is no violation.
-pub const UNDECIDED: &str = "undecided: ";
-
-/// The marker of an error in the harness or in a program's source. It ends a search without a counterexample.
-#[doc(hidden)]
-pub const REFUSED: &str = "invalid program: ";
-
 /// Whether one run exercised a property. A search reports a property as checked only if some run did.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]

@@ -11,6 +11,7 @@
 
 #[doc(hidden)]
 pub mod assertions;
+pub mod behaviour;
 mod bytes;
 mod byzantine;
 pub mod channels;
@@ -23,6 +24,7 @@ mod effects;
 pub mod escape;
 mod evidence;
 pub mod explanation;
+pub mod facts;
 mod id;
 #[doc(hidden)]
 pub mod key;

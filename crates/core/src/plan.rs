@@ -16,6 +16,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use crate::facts::SiteKind;
 use crate::property::Gap;
 #[doc(hidden)]
 pub use machine::{Ending, Servers, SharedStart, Situation};
@@ -24,7 +26,7 @@ pub use nemesis::{Clients, FaultKind, FinalReads, Nemesis};
 pub use network::{Conditions, Latency, Matrix, NatKind, Network, Regions};
 pub use sites::Strike;
 #[doc(hidden)]
-pub use sites::{Hazards, SiteKind, SiteSet, template_of};
+pub use sites::{Hazards, SiteSet, template_of};
 #[doc(hidden)]
 pub use tactics::{Tactic, Tactics};
 pub use targeting::{Intercept, Messages, Trigger};

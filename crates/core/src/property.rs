@@ -10,10 +10,13 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::evidence::{Evidence, Gap, REFUSED, UNDECIDED};
+use crate::facts::Complaint;
 use crate::key::Key;
 use crate::trace::{Event, EventId, Kind};
 use crate::{Instant, Protocol, Seat};
+
+pub use crate::evidence::{Evidence, Gap};
+pub use crate::facts::{REFUSED, UNDECIDED};
 
 /// Maps the legacy names of built-in properties to the standard terms shown to users.
 const LABELS: [(&str, &str); 4] = [
@@ -66,6 +69,8 @@ pub enum Rule<P: Protocol> {
     Trace(Arc<NewMonitor>),
     /// A stateful check of the global state after each activation. Each run gets its own copy of the check's state.
     Incremental(Arc<dyn Invariant<P>>),
+    /// Like [`Rule::Each`], for a peer that finds its own failures, as a host does when its process crashes.
+    Reported(Arc<PeerComplaint<P>>),
 }
 
 /// A stateful invariant: see [`Property::stateful`].
@@ -108,6 +113,9 @@ where
 /// A check of one peer.
 pub type PeerCheck<P> = dyn Fn(&Peer<'_, P>) -> Result<(), String> + Send + Sync;
 
+/// Returns what a peer has found wrong, if anything.
+pub type PeerComplaint<P> = dyn Fn(&Peer<'_, P>) -> Option<Complaint> + Send + Sync;
+
 /// A check of the global state.
 pub type WorldCheck<P> = dyn Fn(&World<'_, P>) -> Result<(), String> + Send + Sync;
 
@@ -128,6 +136,14 @@ pub trait Monitor {
     /// A description of a violation found at the end of the run or, after [`UNDECIDED`], of why there is no verdict.
     fn end(&mut self) -> Result<(), String> {
         Ok(())
+    }
+
+    /// Like [`Monitor::end`], with the facts as values. A runtime calls only this, which by default reads that text.
+    ///
+    /// # Errors
+    /// A violation, or why there is no verdict.
+    fn conclude(&mut self) -> Result<(), Complaint> {
+        self.end().map_err(Complaint::parse)
     }
 
     /// Returns whether the monitor needs events of this kind. Unrecorded runs skip kinds that no monitor needs.
@@ -181,6 +197,16 @@ impl<P: Protocol> Property<P> {
     ) -> Self {
         let check = move |peer: &Peer<'_, P>| check(peer).verdict().map_err(|why| message_or_expected(why, about, ""));
         Self { name, about, rule: Rule::Each(Arc::new(check)) }
+    }
+
+    /// Creates the invariant that no peer has a complaint: see [`Rule::Reported`].
+    #[must_use]
+    pub fn reported(
+        name: &'static str,
+        about: &'static str,
+        complaint: impl Fn(&P) -> Option<Complaint> + Send + Sync + 'static,
+    ) -> Self {
+        Self { name, about, rule: Rule::Reported(Arc::new(move |peer| complaint(peer.state))) }
     }
 
     /// Creates a stateful global invariant. The check also receives the activated peer and a state `S` that survives
@@ -316,7 +342,7 @@ impl<P: Protocol> Rule<P> {
     #[must_use]
     pub fn name(&self) -> &'static str {
         match self {
-            Self::Each(_) => "each peer",
+            Self::Each(_) | Self::Reported(_) => "each peer",
             Self::Always(_) | Self::Incremental(_) => "all peers",
             Self::Eventually(_) => "the end",
             Self::Trace(_) => "the trace",
@@ -327,6 +353,7 @@ impl<P: Protocol> Rule<P> {
 impl<P: Protocol> Clone for Rule<P> {
     fn clone(&self) -> Self {
         match self {
+            Self::Reported(complaint) => Self::Reported(Arc::clone(complaint)),
             Self::Each(check) => Self::Each(Arc::clone(check)),
             Self::Always(check) => Self::Always(Arc::clone(check)),
             Self::Eventually(check) => Self::Eventually(Arc::clone(check)),
@@ -509,7 +536,7 @@ mod tests {
         match &property.rule {
             Rule::Always(check) | Rule::Eventually(check) => check(&world),
             Rule::Each(check) => world.peers().try_for_each(|peer| check(&peer)),
-            Rule::Trace(_) | Rule::Incremental(_) => unreachable!("these have no memory"),
+            _ => unreachable!("these tests use no other rule"),
         }
     }
 

@@ -5,6 +5,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::PeerId;
+use crate::facts::Payload;
 
 /// A message that can be encoded and decoded, has a kind, and lists the peers that it mentions.
 ///
@@ -23,6 +24,12 @@ pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
     #[doc(hidden)]
     fn former_kind(&self) -> &'static str {
         self.kind()
+    }
+
+    /// Returns what the message carries, if it is a packet of a simulated host.
+    #[doc(hidden)]
+    fn packet_payload(&self) -> Option<Payload> {
+        None
     }
 
     /// Returns the community (sub-protocol or overlay) of this message, or `""` for the protocol's default one.

@@ -147,7 +147,7 @@ impl Gallery {
             return compose::experiment(Path::new(name));
         }
         if let Some((path, class)) = generated::python_target(name) {
-            return generated::python(path, class);
+            return generated::python(path, class, false);
         }
         let names: Vec<String> = self.names();
         let known = names.iter().map(String::as_str);

@@ -17,7 +17,7 @@ pub(crate) fn python_target(name: &str) -> Option<(&Path, &str)> {
 }
 
 /// Generates the default experiment for a protocol written in Python.
-pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
+pub(crate) fn python(path: &Path, class: &str, isolate: bool) -> Result<Experiment, Problem> {
     let code = read_text(path, 16)?;
     let target = quote(&format!("{}{class}", resolved(path).file_name().unwrap_or_default().display()));
     let lines = code.lines().filter_map(|line| line.split('#').next());
@@ -27,17 +27,24 @@ pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
     } else {
         r#"time_limit("15s")"#
     };
+    let arguments = if isolate { ", isolate = True" } else { "" };
+    // Released programs may rely on shared globals, so that mode stays the default.
+    let option = if code.contains("asyncio") {
+        "\n        flag(\"isolate\", False, help = \"Whether each asyncio Host is a process with its own globals\"),"
+    } else {
+        ""
+    };
     let source = format!(
         r#"experiment(
     title = {target},
     about = "The protocol under random faults.",
-    protocol = python({target}),
+    protocol = python({target}{arguments}),
     parameters = [
         count("peers", 3, help = "Number of peers"),
         count("clients", 4, max = 100, help = "Number of clients; 0 for a protocol without a workload"),
         span("nemesis", "3s", max = "10s", help = "How long a nemesis causes random faults; 0s for none"),
         flag("final_reads", True, help = "Whether a Protocol must answer its clients again after the last fault"),
-        number("loss", 0.0, min = 0.0, max = 0.9, help = "Probability that a message is lost"),
+        number("loss", 0.0, min = 0.0, max = 0.9, help = "Probability that a message is lost"),{option}
     ],
     explore = {{"peers": [3, 5]}},
     topology = full(),
@@ -64,6 +71,37 @@ pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
 }
 
 impl Experiment {
+    /// Gives the hosts of a bare Python file processes of their own, if the values of its parameters ask for that.
+    ///
+    /// # Errors
+    /// When the file can no longer be read.
+    pub fn isolated_if_asked(self, values: &Values) -> Result<Self, Problem> {
+        self.isolated_if(|bare| {
+            bare.resolve(values).is_ok_and(|setup| setup.parameters.flag(Program::ISOLATE) == Ok(true))
+        })
+    }
+
+    /// The same, if they had them in the recorded run with this source.
+    ///
+    /// # Errors
+    /// When the file can no longer be read.
+    pub fn isolated_as_in(self, source: &str) -> Result<Self, Problem> {
+        self.isolated_if(|_| {
+            Program::named_by(source).is_some_and(|program| program.arguments.contains_key(Program::ISOLATE))
+        })
+    }
+
+    fn isolated_if(self, is_asked: impl FnOnce(&Self) -> bool) -> Result<Self, Problem> {
+        if self.is_python_default()
+            && is_asked(&self)
+            && let (Some(path), Some(program)) = (&self.path, self.program())
+            && let Some((_, class)) = python_target(&program.command.concat())
+        {
+            return python(path, class, true);
+        }
+        Ok(self)
+    }
+
     /// Whether this experiment was generated as the default for a Python protocol file.
     #[must_use]
     pub fn is_python_default(&self) -> bool {

@@ -4,6 +4,10 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+// The released `Problem` can get no field for its kind, so this file both writes and reads these words.
+const NO_SUCH_PARAMETER: &str = " has no such parameter";
+const DID_YOU_MEAN: &str = "did you mean ";
+
 /// A user-facing error, with its location and a suggested fix.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Problem {
@@ -32,6 +36,29 @@ impl Problem {
     #[must_use]
     pub fn field(field: impl Into<String>, message: impl Into<String>) -> Self {
         Self { field: Some(field.into()), ..Self::new(message) }
+    }
+
+    /// Creates the problem that an experiment has no parameter of this name, but only the `known` ones.
+    pub(crate) fn unknown_parameter(name: &str, experiment: &str, known: &[&str]) -> Self {
+        let next = match did_you_mean(name, known.iter().copied()) {
+            Some(meant) => format!("{DID_YOU_MEAN}{meant}?"),
+            None => format!("available: {}", known.join(", ")),
+        };
+        Self::field(name, format!("{experiment}{NO_SUCH_PARAMETER}")).next(next)
+    }
+
+    /// Whether its field is a parameter that the experiment lacks.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_unknown_parameter(&self) -> bool {
+        self.message.ends_with(NO_SUCH_PARAMETER)
+    }
+
+    /// Returns the parameter that it then suggests.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn meant_parameter(&self) -> Option<&str> {
+        self.next.as_deref()?.strip_prefix(DID_YOU_MEAN)?.strip_suffix('?')
     }
 
     /// Sets the line and column.

@@ -10,7 +10,7 @@ use rumormill_core::{MAX_PEERS, Parameters, Topology, Value};
 
 use super::gallery::MATRICES;
 use super::language::{self, LatencyPart, Parts, Scenario};
-use super::{Experiment, Kind, Problem, Problems, did_you_mean};
+use super::{Experiment, Kind, Problem, Problems};
 
 /// The user's parameter values by name: JSON of the right type, or strings as entered on a command line.
 pub type Values = BTreeMap<String, serde_json::Value>;
@@ -113,12 +113,8 @@ impl Experiment {
                 problems.push(Problem::field(name, format!("is the former name of {current}")).next("set only one"));
                 continue;
             }
-            let known = self.parameters.iter().map(|parameter| parameter.name.as_str());
-            let next = match did_you_mean(name, known.clone()) {
-                Some(meant) => format!("did you mean {meant}?"),
-                None => format!("available: {}", known.collect::<Vec<_>>().join(", ")),
-            };
-            problems.push(Problem::field(name, format!("{} has no such parameter", self.name)).next(next));
+            let known = Vec::from_iter(self.parameters.iter().map(|parameter| parameter.name.as_str()));
+            problems.push(Problem::unknown_parameter(name, &self.name, &known));
         }
         let mut values = BTreeMap::new();
         let value_of = |name: &str, default| chosen.get(name).unwrap_or(default);

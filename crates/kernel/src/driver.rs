@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use rumormill_core::facts::Author;
 use rumormill_core::plan::Situation;
 use rumormill_core::trace::OMITTED;
 use rumormill_core::{Context, Duration, Protocol, Rng};
@@ -132,7 +133,7 @@ impl Driver {
         timer: impl FnOnce(u64) -> P::Timer,
     ) {
         for loss in effects.losses.iter().take(LOSSES_MAX) {
-            cx.note(loss);
+            cx.publish("", Author::Disk as u64, format_args!("{loss}"));
         }
         if effects.losses.len() > LOSSES_MAX {
             cx.note(format_args!("the power cut lost or tore {} more changes", effects.losses.len() - LOSSES_MAX));

@@ -23,17 +23,20 @@ mod volumes;
 use std::collections::BTreeMap;
 
 use libc::{EISDIR, ENOTDIR};
+use rumormill_core::behaviour::{Behaviour, Behaviours};
+use rumormill_core::facts::FileChange;
 use rumormill_core::plan::{Ending, FileSystemModel, Situation};
 
 use crate::Errno;
+use durability::Disk;
+use image::InodeTable;
+use journal::Event;
+
 pub use contents::Contents;
 pub(crate) use contents::PAGE_BYTES;
-use durability::Disk;
-use image::Image;
 pub(crate) use image::{Change, Entry};
 pub(crate) use inode::{Attributes, FileTime, Inode};
 pub use inode::{FileType, Owner};
-use journal::Event;
 pub use journal::Record;
 pub use listing::Listed;
 pub use mounts::Mount;
@@ -61,10 +64,10 @@ pub(crate) const NAME_MAX: usize = 255;
 /// [model](FileSystemModel) decides what else survives a power cut.
 #[derive(Clone)]
 pub struct FileSystem {
-    /// `None` is the strict model of release 0.1.2, in which `O_DSYNC` syncs a whole file.
+    /// `None` is the strict model, with earlier [behaviours](Behaviours::of).
     model: Option<FileSystemModel>,
     /// What programs see.
-    current: Image,
+    current: InodeTable,
     disk: Disk,
     /// The nodes of the lower layer that have been looked up, and not changed.
     lower: BTreeMap<Node, Inode>,
@@ -83,6 +86,8 @@ pub struct FileSystem {
     pub now: u64,
     /// The new records, which the caller takes.
     pub journal: Vec<Record>,
+    /// The changes of the current system call, if the sites after them are watched.
+    pub(crate) watched_changes: Option<Vec<FileChange>>,
 }
 
 impl FileSystem {
@@ -90,8 +95,8 @@ impl FileSystem {
     pub(crate) fn new(initial: &[(String, String)], owner: Owner, model: Option<FileSystemModel>) -> Self {
         let mut files = Self {
             model,
-            current: Image::new(owner),
-            disk: Disk::new(Image::new(owner)),
+            current: InodeTable::new(owner),
+            disk: Disk::new(InodeTable::new(owner)),
             lower: BTreeMap::new(),
             mounts: Vec::new(),
             volumes: BTreeMap::new(),
@@ -102,6 +107,7 @@ impl FileSystem {
             last_node: TMP,
             now: 0,
             journal: Vec::new(),
+            watched_changes: None,
         };
         files.add_initial(initial.iter().map(|(path, contents)| (&**path, contents.as_bytes())));
         files
@@ -144,8 +150,7 @@ impl FileSystem {
         let has_lost_power = match ending {
             Ending::PowerCut => true,
             Ending::Kill => false,
-            // In release 0.1.2, every start followed a power cut.
-            Ending::Shutdown => self.is_of_0_1_2(),
+            Ending::Shutdown => !self.behaviours().has(Behaviour::ShutdownKeepsWrites),
         };
         let losses = if has_lost_power { self.cut_power(seed) } else { Vec::new() };
         self.current.free_unlinked(|_| false);
@@ -161,9 +166,9 @@ impl FileSystem {
         }
     }
 
-    /// Whether the run was saved by release 0.1.2, and must keep its timing.
-    pub(crate) fn is_of_0_1_2(&self) -> bool {
-        self.model.is_none()
+    /// Returns the rules of the run.
+    pub(crate) fn behaviours(&self) -> Behaviours {
+        Behaviours::of(self.model)
     }
 
     /// Returns the number of records so far.

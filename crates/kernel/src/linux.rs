@@ -5,6 +5,10 @@
 //!
 //! The [`Kernel`] is plain data: processes, open files and inodes refer to each other by numbers. What is not data, such as
 //! a program's memory and registers, is behind [`Guest`] and [`Tracer`].
+//!
+//! Processes, open file descriptions and inodes are rows of tables, and own their state. Each kind of file implements
+//! `Operations`, and each family of sockets `Family`. Code that changes a file's readiness calls `notify`, which serves
+//! blocked calls, epoll and `SIGIO` alike.
 
 mod abi;
 mod boot;
@@ -41,7 +45,7 @@ use rumormill_core::plan::SiteSet;
 use crate::driver::{Clocks, Effects, Input};
 use crate::fs::{FileSystem, Node};
 use crate::net::Network;
-pub use boot::{DISK_BYTES, HOME, InitialFile, JOB_STREAMS, Machine, Remains, Tenant};
+pub use boot::{DISK_BYTES, HOME, InitialFile, JOB_STREAMS, MachineSpec, Remains, Tenant};
 pub use container::Container;
 pub use file::DESCRIPTORS_PER_HOST;
 pub use guest::{
@@ -49,17 +53,11 @@ pub use guest::{
     Spawn, Step, Stop, Tracer,
 };
 pub use process::{Exit, Heritage, Pid, Tid};
+pub use rumormill_core::facts::fault_points::{DISK_ERROR, DISK_FULL, SPLIT_WRITE};
 pub use sharing::VolumeUpdate;
 pub use strace::Names;
 use table::Table;
 pub use time::{CLOCK_READ_MAX, JIFFY};
-
-/// The fault point at which a connection sends new data in two segments.
-pub const SPLIT_WRITE: &str = "TCP splits a write";
-/// The fault point at which a write to a file fails with `ENOSPC`.
-pub const DISK_FULL: &str = "the disk is full";
-/// The fault point at which a read or an `fsync` fails with `EIO`.
-pub const DISK_ERROR: &str = "the disk fails";
 
 /// What programs write to this file is not stored. The guest gets it at once, so that no fault or truncation loses it.
 pub const REPORT_FILE: &str = "/run/antithesis/sdk.jsonl";
@@ -72,7 +70,7 @@ const OMISSIONS_MAX: usize = 32;
 /// The kernel of one host, from its start to its crash.
 #[derive(Clone)]
 pub struct Kernel {
-    machine: Machine,
+    machine: MachineSpec,
     network: Network,
     files: FileSystem,
     clocks: Clocks,
@@ -207,3 +205,6 @@ impl Kernel {
         }
     }
 }
+
+/// Deprecated: the former name of [`MachineSpec`].
+pub type Machine = MachineSpec;

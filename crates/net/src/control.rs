@@ -3,6 +3,7 @@
 
 use std::io;
 
+use rumormill_core::facts::Complaint;
 use rumormill_core::plan::Fault;
 use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant};
@@ -28,7 +29,7 @@ pub(crate) enum Up {
     /// The progress of the process's peers. Sent after a change, at most once every [`REPORT_EVERY`].
     Status(Vec<PeerStatus>),
     /// A peer has failed.
-    Failed { peerid: u32, error: String },
+    Failed { peerid: u32, error: Complaint },
 }
 
 /// A message from the supervisor to a process.
@@ -124,7 +125,7 @@ mod tests {
     #[tokio::test]
     async fn control_messages_round_trip_within_size_limit() {
         let mut wire = Vec::new();
-        write(&mut wire, &Up::Failed { peerid: 3, error: "disk full".into() }).await.unwrap();
+        write(&mut wire, &Up::Failed { peerid: 3, error: Complaint::failure("disk full") }).await.unwrap();
         let read_back = read::<Up>(&mut wire.as_slice(), MAX_DOCUMENT_BYTES).await.unwrap();
         assert!(matches!(read_back, Some(Up::Failed { peerid: 3, .. })));
         assert!(read::<Up>(&mut wire.as_slice(), 3).await.is_err());

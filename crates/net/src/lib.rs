@@ -15,6 +15,14 @@
 //! reordered only where the plan specifies it.
 //!
 //! [`plan::Disk`]: rumormill_core::plan::Disk
+//!
+//! Peers on one machine use packets ten times the usual size, which cost hardly more than small ones. Nodes on one
+//! thread exchange messages without encoding them (`loopback.rs`). Commits run on a separate thread, unless the disk is
+//! fast and few peers share the thread.
+//!
+//! `cluster/` starts an agent on each host through `ssh` or `srun`, and gives a channel with heartbeats to each. The
+//! same supervisor then starts its processes through the agents. Each agent has a tracker for its own peers, whose
+//! records the supervisor relays.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod admission;

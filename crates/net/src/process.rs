@@ -1,6 +1,5 @@
 //! A peer process: runs its peers, reports to the supervisor and shuts down.
 
-use std::any::Any;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::io;
@@ -12,6 +11,7 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use rumormill_core::dynamic::{Config, Dynamic, Local};
+use rumormill_core::facts::Complaint;
 use rumormill_core::{Launch, ParameterError, Parameters};
 use rumormill_fs::process::tie_to_parent;
 use tokio::net::TcpStream;
@@ -271,7 +271,7 @@ impl Process {
                         }
                     }
                 }
-                Err(error) => drop(reports.send(Up::Failed { peerid, error }).await),
+                Err(error) => drop(reports.send(Up::Failed { peerid, error: Complaint::failure(error) }).await),
             }
         });
     }
@@ -325,9 +325,9 @@ impl Starting {
         let task = spawn_local(async move {
             let error = match AssertUnwindSafe(peer.run()).catch_unwind().await {
                 Ok(Ok(())) => return,
-                Ok(Err(error)) => error.to_string(),
+                Ok(Err(error)) => Complaint::failure(error.to_string()),
                 // The protocol's state may be inconsistent, but it is never used again.
-                Err(panic) => format!("its protocol panicked: {}", panic_message(&*panic)),
+                Err(panic) => Complaint::of_unwinding(&*panic).blaming("its protocol panicked:"),
             };
             let _ = reports.send(Up::Failed { peerid, error }).await;
         });
@@ -337,11 +337,6 @@ impl Starting {
         }
         Ok(())
     }
-}
-
-pub(crate) fn panic_message(panic: &(dyn Any + Send)) -> &str {
-    let text = panic.downcast_ref::<&str>().copied();
-    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no message")
 }
 
 /// Sends reports as they arrive, and trace events and statuses every [`REPORT_EVERY`], until `reports` is closed.

@@ -22,13 +22,7 @@ pub use inquiry::host_state;
 pub use process::Invocation;
 pub use rumormill_kernel::net::{Packet, address_of};
 pub use rumormill_kernel::state::{FileState, HostState, ProcessState, SocketState};
-
-/// The default memory for what runs of supervised programs leave to later ones: outcomes and snapshots.
-pub const SNAPSHOT_BYTES: usize = 2 << 30;
-
-/// What a bind mount leaves out of the experiment's folder and those above it. A saved failure could not be repeated
-/// if it saw itself.
-pub const UNMOUNTED_FOLDERS: [&str; 3] = ["failures", "runs", ".git"];
+pub use rumormill_supervisor::{SNAPSHOT_BYTES, UNMOUNTED_FOLDERS};
 
 #[cfg(all(debug_assertions, target_os = "linux", target_arch = "x86_64"))]
-rumormill_core::compile_adapters!(lock_step::Remote, supervised::Supervised);
+rumormill_core::compile_adapters!(lock_step::Remote);

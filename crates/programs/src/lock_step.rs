@@ -1,8 +1,12 @@
 //! The host's side of the lock-step protocol (`docs/lock-step.md`).
 //!
-//! A [`Host`] keeps a pool of child processes. Each run leases one child, which holds the state of all the run's peers.
+//! A [`ChildPool`] keeps a pool of child processes. Each run leases one child, which holds the state of all the run's peers.
 //! [`Remote`] is the [`Protocol`](rumormill_core::Protocol) that forwards handler calls to that child. If the child
-//! fails, the handler unwinds as in a panic, with the error message as the payload.
+//! fails, the handler raises a `Complaint`.
+//!
+//! A round trip costs more than a handler, so the simulator announces the activations that are certain, and they travel
+//! in batches. A search instead interleaves its runs as coroutines or, for a Rust child, runs in the child. Batching
+//! does not change a run.
 
 mod connection;
 mod debugger;
@@ -10,8 +14,9 @@ mod extensions;
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), path = "lock_step/no_hosted.rs")]
 mod hosted;
 mod interleave;
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), path = "lock_step/no_machine.rs")]
-pub(crate) mod machine;
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), path = "lock_step/legacy/absent.rs")]
+mod legacy;
+pub(crate) mod packets;
 mod properties;
 mod remote;
 mod values;
@@ -22,6 +27,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use rumormill_check::jepsen::Checker;
+use rumormill_core::facts::Complaint;
 use rumormill_fs::process::Watchdog;
 use rumormill_sim::lock_step::wire::{Command, Greeting, Handle, Hello, Reply};
 use rumormill_sim::search::{Exchange, SEARCH_VERSION};
@@ -29,18 +35,20 @@ use serde::Serialize;
 
 use crate::Invocation;
 use connection::Connection;
-pub use debugger::allow_breakpoints;
 use extensions::{Extensions, ExtraCommand, Keyed};
+
+pub use debugger::allow_breakpoints;
 pub use remote::{Config, Remote};
-pub use values::{Message, Timer, fuzz, intern};
+pub use rumormill_supervisor::texts::intern;
+pub use values::{Message, Timer, fuzz};
 
 /// The default handler timeout.
 pub const TIMEOUT: Duration = Duration::from_secs(10);
 
 type Shared = Arc<Mutex<Connection>>;
 
-/// A lock-step program.
-pub struct Host {
+/// The child processes of a lock-step program.
+pub struct ChildPool {
     invocation: Invocation,
     hello: Hello,
     extensions: Extensions,
@@ -59,7 +67,7 @@ pub struct Host {
     supervisors: Option<(hosted::Supervisors, Watchdog)>,
 }
 
-impl Host {
+impl ChildPool {
     /// Starts the first child.
     ///
     /// # Errors
@@ -68,7 +76,7 @@ impl Host {
         Self::open(invocation, timeout).map(Arc::new)
     }
 
-    /// Like [`Host::start`], for a [Python program](crate::python::invocation) whose hosts get processes of their own.
+    /// Like [`ChildPool::start`], for a [Python program](crate::python::invocation) whose hosts get processes of their own.
     ///
     /// # Errors
     /// Also when the program has no hosts.
@@ -94,7 +102,8 @@ impl Host {
         let workload =
             hello.workload.as_deref().map(str::parse).transpose().map_err(|why| format!("workload: {why}"))?;
         let pool = Mutex::new(vec![Arc::new(Mutex::new(connection))]);
-        let (searches, finished_jobs) = (searches.as_deref() == Some(SEARCH_VERSION), AtomicUsize::new(0));
+        let searches = searches.as_deref() == Some(SEARCH_VERSION);
+        let finished_jobs = AtomicUsize::new(0);
         Ok(Self {
             invocation,
             hello,
@@ -224,7 +233,7 @@ impl Object {
     }
 
     /// Sends a command that is not an activation.
-    fn call(&self, command: &impl Serialize) -> Result<Reply, String> {
+    fn call(&self, command: &impl Serialize) -> Result<Reply, Complaint> {
         self.submit(command).reply_to_call()
     }
 
@@ -253,3 +262,6 @@ impl Drop for Object {
         lock(&self.child).release(self.handle);
     }
 }
+
+/// Deprecated: the former name of [`ChildPool`].
+pub type Host = ChildPool;

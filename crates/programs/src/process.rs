@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use rumormill_core::facts::quotation::OF_CHILD;
 use rustix::event::{PollFd, PollFlags, poll};
 
 /// Limits on the program output that is quoted in an error.
@@ -101,15 +102,7 @@ pub(crate) fn tail(output: &[u8]) -> String {
     let lines: Vec<&str> = output.trim_end().lines().collect();
     let shown: String =
         lines[lines.len().saturating_sub(TAIL_LINES)..].iter().flat_map(|line| ["\n    ", line]).collect();
-    if shown.is_empty() { String::new() } else { format!("; its last lines:{shown}") }
-}
-
-/// Truncates a text for a trace or an error message.
-pub(crate) fn excerpt(text: &str) -> String {
-    match text.char_indices().nth(rumormill_sim::limits::TRACE_TEXT) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.into(),
-    }
+    if shown.is_empty() { String::new() } else { format!("{OF_CHILD}{shown}") }
 }
 
 /// Polls the descriptors for up to `timeout`, and returns whether each is ready.

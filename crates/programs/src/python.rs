@@ -2,15 +2,17 @@
 
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::sync::RwLock;
 
+use rumormill_supervisor::python::{configured, interpreter};
 use serde::{Deserialize, Serialize};
 
 use crate::Invocation;
 
+pub use rumormill_supervisor::python::select;
+
 /// The Python SDK's modules, which are embedded. A child loads this copy, so it needs no installed package
 /// and its SDK version always matches the host's.
-const MODULES: [(&str, &str); 34] = [
+const MODULES: [(&str, &str); 35] = [
     ("rumormill._codec", include_str!("../python/_codec.py")),
     ("rumormill", include_str!("../python/__init__.py")),
     ("rumormill._lint", include_str!("../python/_lint.py")),
@@ -30,23 +32,24 @@ const MODULES: [(&str, &str); 34] = [
     ("rumormill._exhaustive", include_str!("../python/_exhaustive.py")),
     // For asyncio programs.
     ("rumormill.asyncio", include_str!("../python/asyncio/__init__.py")),
-    ("rumormill.asyncio._child", include_str!("../python/asyncio/_child.py")),
     ("rumormill.asyncio._classes", include_str!("../python/asyncio/_classes.py")),
     ("rumormill.asyncio._confine", include_str!("../python/asyncio/_confine.py")),
-    ("rumormill.asyncio._files", include_str!("../python/asyncio/_files.py")),
     ("rumormill.asyncio._harness", include_str!("../python/asyncio/_harness.py")),
     ("rumormill.asyncio._imports", include_str!("../python/asyncio/_imports.py")),
     ("rumormill.asyncio._isolated", include_str!("../python/asyncio/_isolated.py")),
-    ("rumormill.asyncio._loop", include_str!("../python/asyncio/_loop.py")),
-    ("rumormill.asyncio._machine", include_str!("../python/asyncio/_machine.py")),
     ("rumormill.asyncio._observer", include_str!("../python/asyncio/_observer.py")),
     ("rumormill.asyncio._outside", include_str!("../python/asyncio/_outside.py")),
-    ("rumormill.asyncio._patches", include_str!("../python/asyncio/_patches.py")),
     ("rumormill.asyncio._process", include_str!("../python/asyncio/_process.py")),
-    ("rumormill.asyncio._sockets", include_str!("../python/asyncio/_sockets.py")),
     ("rumormill.asyncio._states", include_str!("../python/asyncio/_states.py")),
     ("rumormill.asyncio._tasks", include_str!("../python/asyncio/_tasks.py")),
     ("rumormill.asyncio._variables", include_str!("../python/asyncio/_variables.py")),
+    ("rumormill.asyncio._legacy", include_str!("../python/asyncio/_legacy/__init__.py")),
+    ("rumormill.asyncio._legacy._child", include_str!("../python/asyncio/_legacy/_child.py")),
+    ("rumormill.asyncio._legacy._files", include_str!("../python/asyncio/_legacy/_files.py")),
+    ("rumormill.asyncio._legacy._loop", include_str!("../python/asyncio/_legacy/_loop.py")),
+    ("rumormill.asyncio._legacy._machine", include_str!("../python/asyncio/_legacy/_machine.py")),
+    ("rumormill.asyncio._legacy._patches", include_str!("../python/asyncio/_legacy/_patches.py")),
+    ("rumormill.asyncio._legacy._sockets", include_str!("../python/asyncio/_legacy/_sockets.py")),
 ];
 
 const BOOTSTRAP: &str = "\
@@ -76,37 +79,6 @@ import sys
 print('%s %d.%d' % (sys.implementation.name.replace('cpython', 'Python'), *sys.version_info[:2]))
 if sys.prefix != sys.base_prefix: print(sys.executable)
 ";
-
-/// The interpreter that [`select`] has chosen.
-static SELECTED: RwLock<Option<String>> = RwLock::new(None);
-
-/// Selects the interpreter for this process, overriding the environment.
-pub fn select(interpreter: &str) {
-    SELECTED.write().iter_mut().for_each(|selected| **selected = Some(interpreter.into()));
-}
-
-fn configured() -> Option<String> {
-    std::env::var("RUMORMILL_PYTHON").ok().filter(|name| !name.is_empty())
-}
-
-/// Returns the interpreter of the virtual environment in which this binary is installed. An activated environment takes
-/// precedence, because tools such as pipx install the binary in a private one that lacks the user's libraries.
-fn of_own_environment() -> Option<String> {
-    let python = std::env::current_exe().ok()?.with_file_name("python3");
-    let is_installed = python.is_file() && python.parent()?.with_file_name("pyvenv.cfg").is_file();
-    let is_activated = std::env::var_os("VIRTUAL_ENV").is_some_and(|folder| !folder.is_empty());
-    python.to_str().filter(|_| is_installed && !is_activated).map(String::from)
-}
-
-pub(crate) fn interpreter() -> String {
-    let selected = SELECTED.read().ok().and_then(|selected| selected.clone());
-    let name = selected.or_else(configured).or_else(of_own_environment).unwrap_or_else(|| "python3".into());
-    // Resolve a relative path against the user's working directory, not the experiment's folder.
-    match std::path::absolute(&name) {
-        Ok(path) if name.contains('/') => path.to_string_lossy().into(),
-        _ => name,
-    }
-}
 
 /// A Python interpreter, described so that another host can find its equivalent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

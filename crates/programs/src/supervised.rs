@@ -1,63 +1,146 @@
-//! Unmodified Linux programs as deterministic peers: see `docs/servers.md`.
-//!
-//! [`Supervised`] is a host as a protocol. It takes each outcome from a memo of earlier runs if it can (`lives`). If not, a
-//! supervisor (`runner`) restores the host from a snapshot (`machines`), traces its processes (`tracees`), and answers their
-//! system calls with a simulated [`Kernel`](rumormill_kernel::linux::Kernel).
+//! The released paths of [`rumormill_supervisor`], and what joins it with lock step and Maelstrom.
 
-mod accounts;
-mod activation;
-mod cache;
-mod client;
-mod container;
-mod copies;
-mod cores;
-mod declared;
-mod environment;
-mod etc;
-mod events;
-mod function_sites;
-mod guest;
-mod harness;
-mod hosted;
-mod inspect;
-mod job;
-mod lives;
-mod log;
-mod machine;
-mod machines;
-mod memo;
-mod peer;
-mod placeholders;
-mod policy;
-mod programs;
-mod root;
-mod runner;
-mod sdk;
-mod shared_start;
-mod snapshot_cache;
-mod tail;
-mod tape;
-mod template;
-mod test_templates;
-mod tracees;
-mod waits;
-mod watchdog;
-mod workload;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use rumormill_core::coverage::Coverage;
+use rumormill_core::plan::Plan;
+use rumormill_core::property::Property;
+use rumormill_core::{Duration, ParameterError, Parameters, Wire};
+use rumormill_supervisor::Deployment;
+pub use rumormill_supervisor::{
+    Code, Config, Environment, Message, OpenImage, Reaction, Request, Seen, Stimulus, Supervised, SwitchPoint, Timer,
+    await_last_entry, await_ready, inquire, share_start,
+};
+use serde_json::Value;
 
-pub use container::OpenImage;
-pub use environment::Environment;
-pub use events::{Message, Timer, decode_packet};
-pub use harness::Request;
-pub use hosted::{Code, Reaction, Stimulus, SwitchPoint};
-pub use inspect::inquire;
-pub use peer::{Config, Seen, Supervised};
-pub use programs::Programs;
-pub use shared_start::share_start;
-pub use waits::{await_last_entry, await_ready};
+use crate::lock_step::{self, packets::packet_of};
+use crate::{Packet, maelstrom};
 
-/// A refusal unwinds, and leaves the data valid.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+/// Returns the packet in an encoded message between hosts, be they whole programs or the peers of a lock-step program.
+#[must_use]
+pub fn decode_packet(bytes: &[u8]) -> Option<Packet> {
+    let of_lock_step = || packet_of(&lock_step::Message::decode(bytes).ok()?);
+    Message::decode(bytes).map_or_else(|_| of_lock_step(), Message::into_packet)
+}
+
+/// Deprecated: use [`Deployment`], which documents these methods, and [`maelstrom::deploy`].
+pub struct Programs(Arc<Deployment>);
+
+#[allow(missing_docs, reason = "see Deployment")]
+impl Programs {
+    pub fn servers(arguments: Value, folder: &Path, timeout: Duration) -> Result<Arc<Self>, String> {
+        Self::servers_with_images(arguments, folder, timeout, &mut |_, _| {
+            Err("an image needs Programs::servers_with_images".into())
+        })
+    }
+
+    pub fn servers_with_images(
+        arguments: Value,
+        folder: &Path,
+        timeout: Duration,
+        open: OpenImage<'_>,
+    ) -> Result<Arc<Self>, String> {
+        Deployment::servers(arguments, folder, timeout, open).map(Self).map(Arc::new)
+    }
+
+    pub fn maelstrom(
+        command: Vec<String>,
+        arguments: Value,
+        folder: &Path,
+        timeout: Duration,
+    ) -> Result<Arc<Self>, String> {
+        maelstrom::deploy(command, arguments, folder, timeout).map(Self).map(Arc::new)
+    }
+
+    pub fn hosting(code: Code) -> Self {
+        Self(Deployment::hosting(code).into())
+    }
+
+    /// Has no effect while a [`Config`] of these programs exists.
+    pub fn inherit(&mut self, environment: Environment) {
+        if let Some(deployment) = Arc::get_mut(&mut self.0) {
+            deployment.inherit(environment);
+        }
+    }
+
+    /// Has no effect while a [`Config`] of these programs exists.
+    pub fn set_snapshot_memory(&mut self, bytes: usize) {
+        if let Some(deployment) = Arc::get_mut(&mut self.0) {
+            deployment.set_snapshot_memory(bytes);
+        }
+    }
+
+    pub fn properties(&self) -> Vec<Property<Supervised>> {
+        self.0.properties()
+    }
+
+    pub fn coverage(&self) -> Vec<Coverage<Supervised>> {
+        self.0.coverage()
+    }
+
+    pub fn are_nodes(&self) -> bool {
+        self.0.are_nodes()
+    }
+
+    pub fn numbers(&self, are_clients: bool) -> Vec<u32> {
+        self.0.numbers(are_clients)
+    }
+
+    pub fn hashes(&self) -> BTreeMap<String, String> {
+        self.0.hashes()
+    }
+
+    pub fn has_templates(&self) -> bool {
+        self.0.has_templates()
+    }
+
+    pub fn warnings(&self) -> Vec<String> {
+        self.0.warnings()
+    }
+
+    pub fn aim(&self, plan: &mut Plan) {
+        self.0.aim(plan)
+    }
+
+    pub fn needs_trial(&self) -> bool {
+        self.0.needs_trial()
+    }
+
+    pub fn inherits(&self) -> bool {
+        self.0.inherits()
+    }
+
+    pub fn is_eventual(&self) -> bool {
+        self.0.is_eventual()
+    }
+
+    pub fn needs_final_reads(&self) -> bool {
+        self.0.needs_final_reads()
+    }
+
+    pub fn final_reads_at(&self) -> Option<Duration> {
+        self.0.final_reads_at()
+    }
+
+    pub fn has_readiness(&self) -> bool {
+        self.0.has_readiness()
+    }
+
+    pub fn snapshot_obstacles(&self) -> Vec<String> {
+        self.0.snapshot_obstacles()
+    }
+
+    pub fn try_out(self: &Arc<Self>) -> Seen {
+        self.0.try_out()
+    }
+
+    pub fn config(self: &Arc<Self>, parameters: &Parameters) -> Result<Config, ParameterError> {
+        self.0.config(parameters)
+    }
+
+    pub fn config_of(self: &Arc<Self>, names: &[String], has_disk_errors: bool) -> Result<Config, ParameterError> {
+        self.0.config_of(names, has_disk_errors)
+    }
 }

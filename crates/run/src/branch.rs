@@ -211,8 +211,7 @@ fn of_type(name: &str, value: &Value) -> Parameter {
 
 /// Converts a validation error in a branch's faults to a problem that names the offending request field.
 fn fault_problem(error: &SettingsError, planned: usize) -> Problem {
-    let text = error.to_string();
-    let why = text.strip_prefix(&format!("{}: ", error.field())).unwrap_or(&text).to_string();
+    let why = error.why();
     let place = error.field().strip_prefix("plan.faults[").and_then(|rest| rest.split_once(']'));
     let place = place.and_then(|(place, rest)| Some((place.parse::<usize>().ok()?.checked_sub(planned)?, rest)));
     match place {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use rumormill_core::Outcome;
 use rumormill_core::explanation::Names;
+use rumormill_core::facts::quotation::without_output;
 use rumormill_core::property::label;
 use rumormill_experiment::{Problem, Problems, ProgramKind};
 use rumormill_sim::search::{self, Case, Cause, Counterexample, Finding, Findings, Inconclusive, Progress};
@@ -209,8 +210,8 @@ impl Prepared {
         };
         if let Some(note) = note {
             // The rest of a crash report follows with the shrunk failure.
+            let ends = without_output(&ends);
             let ends = ends.lines().next().unwrap_or_default();
-            let ends = ends.rsplit_once(". Its ").map_or(ends, |(head, _)| head);
             note(&format!("seed {} {ends}\nshrinking it; {place}", settings.seed));
         }
         file.ok()
@@ -360,7 +361,7 @@ impl Workbench {
         if order.mode != Mode::Sim {
             return Err(Problem::field("as", "only simulations can be explored").into());
         }
-        let experiment = self.gallery.find(&order.experiment)?;
+        let experiment = self.gallery.find(&order.experiment)?.isolated_if_asked(&order.values)?;
         check_mode(&experiment, order)?;
         let protocol = self.registry.protocol_of(&experiment)?;
         let resolve = |values| {

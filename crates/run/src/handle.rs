@@ -128,9 +128,7 @@ impl InjectError {
         if *error == SettingsError::Ended {
             return Self::Over;
         }
-        let message = error.to_string();
-        let (field, why) = message.split_once(": ").unwrap_or(("fault", &message));
-        Self::Wrong { field: field.replace("plan.faults[0]", "fault"), why: why.into() }
+        Self::Wrong { field: error.field().replace("plan.faults[0]", "fault"), why: error.why() }
     }
 }
 

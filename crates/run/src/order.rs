@@ -134,6 +134,7 @@ impl Resolved {
         order: Order,
         registry: &Registry,
     ) -> Result<Self, Problems> {
+        let experiment = experiment.isolated_if_asked(&order.values)?;
         check_mode(&experiment, &order)?;
         let protocol = registry.protocol_of(&experiment)?;
         Self::with_protocol(experiment, saved, order, registry, &*protocol)
@@ -203,7 +204,7 @@ impl Resolved {
         let settings = resolved.settings();
         protocol
             .check_settings(&settings)
-            .map_err(|error| Problem::field(settings_field(error.field()), without_field(&error.to_string())))?;
+            .map_err(|error| Problem::field(settings_field(error.field()), error.why()))?;
         Ok(resolved)
     }
 

@@ -2,17 +2,16 @@
 
 use std::time::{Duration, Instant as Wall};
 
-use crate::{Checked, Simulated};
 use rumormill_core::explanation::Explanation;
 use rumormill_core::plan::Timed;
 use rumormill_core::{Instant, Outcome};
-use rumormill_sim::lock_step::wire::REFUSED;
 use rumormill_sim::{Settings, Status};
 use rumormill_trace::{Messages, RunFile, Target};
 
 use super::handle::{FaultRequest, InjectError};
 use super::start::{End, Running};
 use super::{Progress, Speed, limits, replay, trial};
+use crate::{Checked, Simulated};
 
 /// The target wall-clock duration of one simulation step at full speed. It bounds the delay of a stop request.
 const SLICE: Duration = Duration::from_millis(40);
@@ -45,8 +44,8 @@ impl Running {
             self.file.plan = plan;
         }
         // An invalid program is an error in the input, not a bug that the run found.
-        if let Some(why) = report.refusal() {
-            return End { outcome: Outcome::Failed, digest: None, error: Some(format!("{REFUSED}{why}")) };
+        if let Some(refusal) = report.refused() {
+            return End { outcome: Outcome::Failed, digest: None, error: Some(refusal.to_string()) };
         }
         let mut assessment = simulation.assess();
         assessment.iter_mut().for_each(|assessment| assessment.unapplied.append(&mut self.missed));

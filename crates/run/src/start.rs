@@ -4,17 +4,18 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as Wall};
 
-use crate::Runnable;
-use crate::cluster::Cluster;
+use rumormill_core::facts::Complaint;
 use rumormill_core::plan::Timed;
 use rumormill_core::trace::{Event, Sink};
 use rumormill_core::{Instant, Outcome};
+use rumormill_experiment::{Problem, ProgramKind};
 use rumormill_trace::{RecordError, Recorder, RunFile, State};
 
 use super::handle::{Control, RunController};
 use super::verdict::OnlineChecker;
 use super::{Mode, Observer, Progress, Resolved, RunHandle};
-use rumormill_experiment::{Problem, ProgramKind};
+use crate::Runnable;
+use crate::cluster::Cluster;
 
 /// Why a run cannot start.
 #[derive(Debug, thiserror::Error)]
@@ -106,8 +107,7 @@ impl Running {
             }
         }));
         let end = ran.unwrap_or_else(|panic| {
-            let why = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-            let error = format!("the protocol or the runtime panicked: {}", why.unwrap_or("no message"));
+            let error = Complaint::of_unwinding(&*panic).blaming("the protocol or the runtime panicked:").into();
             End { outcome: Outcome::Failed, digest: None, error: Some(error) }
         });
         self.control.close();

@@ -128,13 +128,16 @@ impl Workbench {
         let resolve = |value: &serde_json::Value| {
             let mut order = Order { threads: 1, record: None, ..sweep.order.clone() };
             order.values.insert(sweep.parameter.clone(), value.clone());
+            let Order { experiment: name, values, .. } = order.clone();
             self.resolve(order).map_err(|Problems(problems)| {
                 let at = |problem: Problem| Problem {
                     message: format!("at {} = {}: {}", sweep.parameter, shown(value), problem.message),
                     ..problem
                 };
                 // An unknown parameter is an error for every swept value, so do not attribute it to this one.
-                let unknown = problems.iter().any(|problem| problem.message.ends_with("has no such parameter"));
+                let unknown = self.gallery.find(&name).is_ok_and(|experiment| {
+                    experiment.with_current_names(&values).keys().any(|name| experiment.parameter(name).is_none())
+                });
                 if unknown { Problems(problems) } else { Problems(problems.into_iter().map(at).collect()) }
             })
         };

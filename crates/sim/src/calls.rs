@@ -1,21 +1,10 @@
-//! Reads the text of clients' calls, such as `#7 {"f":"write","value":7}`.
+//! Reads the operations of clients' calls in the notations of their workloads, such as `{"f":"write","value":7}`.
 
-use rumormill_core::plan::Fault;
+use rumormill_core::facts::ClientCall;
 use serde_json::Value;
 
 /// The maximum number of characters in the name of an operation kind.
 const KIND_CHARS_MAX: usize = 40;
-
-/// Splits a call into its id and its operation.
-pub(crate) fn split(text: &str) -> Option<(u64, &str)> {
-    let (id, operation) = text.trim_start().strip_prefix('#')?.split_once(' ')?;
-    Some((id.parse().ok()?, operation))
-}
-
-/// Returns the text of an entry that runs a command on a host, such as `run ["cp","a","b"] on_failure=ignore`.
-pub(crate) fn command_in(fault: &Fault) -> Option<&str> {
-    if let Fault::Request { text, .. } = fault { text.starts_with("run [\"").then_some(text) } else { None }
-}
 
 /// The kind of an operation: `write` for `write 7`, `{"write":7}` and `{"f":"write","value":7}`.
 pub(crate) fn kind_of(text: &str) -> String {
@@ -40,7 +29,7 @@ pub(crate) fn kind_of(text: &str) -> String {
 }
 
 pub(crate) fn operation_of(text: &str) -> &str {
-    split(text).map_or(text, |(_, operation)| operation)
+    ClientCall::parse(text).map_or(text, |call| call.operation)
 }
 
 /// Returns the kind of an operation without the name of its model: `read` for `rows.read`.

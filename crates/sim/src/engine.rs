@@ -8,40 +8,44 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rumormill_core::plan::{Fault, Plan, Timed};
+use rumormill_core::facts::Complaint;
+use rumormill_core::plan::{Fault, Plan};
 use rumormill_core::trace::{Event as TraceEvent, EventId};
 use rumormill_core::{Instant, Outcome, Protocol};
 
 use crate::calendar::BUCKET_BITS;
-use crate::director::{Director, Readiness};
-use crate::event::Layout;
+use crate::event::{Layout, Simulable};
+use crate::evidence::Assessment;
 use crate::faults::ScheduledFault;
-use crate::inspection::Inspection;
-use crate::machine::{Control, Machine, Simulable};
+use crate::inspection::{Found, Inspection};
 use crate::network::Model;
 use crate::peers::keys::Keys;
 use crate::peers::{Cell, DONE, UP};
 use crate::recording::{Kinds, Recording};
-use crate::replay::Found;
 use crate::report::{Report, Status};
-use crate::search::Assessment;
 use crate::settings::protocol::Validators;
 use crate::settings::{Settings, SettingsError};
 use crate::shard::activate::Trigger;
 use crate::shard::probe::Probe;
 use crate::shard::{CauseOf, Shard, Shared, Tally};
-use crate::simulation::save::{self, BodyOf, Head};
+use save::{BodyOf, Head};
+use scheduler::Step;
 
+mod assess;
 mod checks;
+mod control;
 mod exchange;
 mod inspect;
 mod plans;
+pub(crate) mod save;
 mod scheduler;
 mod seek;
 mod threads;
 
+pub(crate) use assess::totals_of;
+pub(crate) use control::{CheckedEngine, Control, ErasedLayout, TypedControl};
+
 pub(crate) use scheduler::Scheduler;
-use scheduler::Step;
 
 /// The state of a run. `F` selects the event layout and the recorder.
 pub(crate) struct Engine<P: Protocol, F: Layout<P>> {
@@ -51,29 +55,6 @@ pub(crate) struct Engine<P: Protocol, F: Layout<P>> {
 }
 
 impl<P: Simulable, F: Layout<P>> Engine<P, F> {
-    /// Creates a run at time zero. The settings must be valid.
-    pub(crate) fn new(config: P::Config, settings: Settings) -> Self {
-        let mut engine = Self::without_plan(config, settings);
-        let (seed, peers) = (engine.settings.seed, engine.settings.peers);
-        let scheduled = |at: Duration, fault: &Fault| {
-            Arc::new(ScheduledFault::new(rumormill_core::time::nanos(at), fault.clone(), seed, peers))
-        };
-        let mut schedule = engine.settings.plan.schedule();
-        let readiness = Readiness::take_from(&mut schedule, &engine.settings);
-        let (adaptive, fixed): (Vec<&Timed>, _) = schedule.into_iter().partition(|timed| timed.fault.needs_director());
-        let timeline: Vec<Arc<ScheduledFault>> =
-            fixed.into_iter().map(|timed| scheduled(timed.at, &timed.fault)).collect();
-        engine.shards.iter_mut().for_each(|shard| shard.plan(&timeline));
-        if !adaptive.is_empty() || readiness.is_some() {
-            let has_sessions = engine.shards[0].sessions.is_some();
-            let servers = P::tested_servers(&engine.shards[0].config);
-            engine.shards[0].director =
-                Some(Box::new(Director::new(&engine.settings, &adaptive, readiness, has_sessions, servers)));
-            engine.shards[0].direct(|_, _| {});
-        }
-        engine
-    }
-
     /// Creates a run with an empty event queue.
     pub(crate) fn without_plan(config: P::Config, settings: Settings) -> Self {
         let is_serial = settings.plan.faults.iter().any(|timed| needs_one_shard(&timed.fault));
@@ -129,13 +110,15 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     }
 
     /// See [`Report::failure`].
-    fn failure(&self) -> Option<String> {
+    fn failure(&self) -> Option<Complaint> {
         if self.scheduler.ended != Some(Outcome::TimeLimit) {
-            return self.shards.iter().find_map(|shard| shard.failure.clone()).or_else(|| self.scheduler.failure());
+            let of_shard = self.shards.iter().find_map(|shard| shard.failure.clone());
+            return of_shard.or_else(|| self.scheduler.failure().map(Complaint::failure));
         }
         let metas = (1..).zip(self.shards.iter().flat_map(|shard| &shard.cells).map(|cell| cell.meta));
         let running = metas.filter(|(_, meta)| meta.is(UP));
         Outcome::waiting_for_done(&mut running.map(|(peer, meta)| (peer, meta.is(DONE), meta.unmet == 0)))
+            .map(Complaint::failure)
     }
 
     /// Rejects an injected join unless the plan delays that peer's start, because all other peers boot at time zero.
@@ -340,9 +323,12 @@ impl<P: Simulable, F: Layout<P>> Control for Engine<P, F> {
 
     fn report(&self) -> Report {
         let tally = self.tally();
+        let violations = self.violations();
+        let failure = self.failure();
         Report {
             outcome: self.scheduler.ended.unwrap_or(Outcome::Stopped),
-            failure: self.failure(),
+            failure: failure.as_ref().map(Complaint::to_string),
+            complaints: violations.iter().map(|violation| self.complaint_of(violation)).chain(failure).collect(),
             virtual_time: Duration::from_nanos(self.scheduler.ended_at.unwrap_or_else(|| self.scheduler.now())),
             events: tally.events,
             messages: tally.messages,
@@ -351,7 +337,7 @@ impl<P: Simulable, F: Layout<P>> Control for Engine<P, F> {
             done: tally.done,
             digest: tally.digest,
             faults: self.shards[0].faults,
-            violations: self.violations(),
+            violations,
             well_at: self.shards[0].monitor.as_ref().and_then(|monitor| monitor.last_held_at()),
         }
     }
@@ -379,7 +365,7 @@ impl<P: Simulable, F: Layout<P>> Control for Engine<P, F> {
     }
 }
 
-impl<P: Simulable, F: Layout<P>> Machine<P> for Engine<P, F> {
+impl<P: Simulable, F: Layout<P>> TypedControl<P> for Engine<P, F> {
     fn request(&mut self, peerid: u32, request: P::Request) {
         if self.scheduler.ended.is_none() && self.is_up(peerid) {
             let (shard, index) = self.locate(peerid);
@@ -405,7 +391,7 @@ impl<P: Simulable, F: Layout<P>> Machine<P> for Engine<P, F> {
         self.install_probe(peerid, clone);
     }
 
-    fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn Machine<P>> {
+    fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn TypedControl<P>> {
         let shards = self.shards.iter().map(|shard| shard.duplicate(clone)).collect();
         Box::new(Self { settings: self.settings.clone(), shards, scheduler: self.scheduler })
     }

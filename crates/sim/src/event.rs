@@ -2,8 +2,10 @@
 
 use std::marker::PhantomData;
 
-use rumormill_core::Protocol;
+use rumormill_core::dynamic::Hosted;
 use rumormill_core::plan::DiskFate;
+use rumormill_core::trace::Kind;
+use rumormill_core::{Launch, Protocol};
 use serde::{Deserialize, Serialize};
 
 use crate::calendar::Entry;
@@ -182,3 +184,25 @@ pub(crate) const fn fits<M, T>() -> bool {
 // An event with a message of up to 12 bytes must fit in 24 bytes.
 const _: () = assert!(size_of::<Option<Event<Inline<[u32; 3]>, Inline<u64>, ()>>>() <= 24);
 const _: () = assert!(size_of::<Option<Event<Boxed<[u64; 9]>, Boxed<[u64; 9]>, ()>>>() == 24);
+
+/// An observation for the trace.
+#[derive(Clone)]
+pub(crate) struct Observed {
+    pub(crate) kind: Kind,
+    pub(crate) name: String,
+    pub(crate) text: String,
+    /// The value of a measurement, or the number of peers in a `Related` event.
+    pub(crate) value: u64,
+    /// A community that the peer joined.
+    pub(crate) community: &'static str,
+}
+
+/// A protocol that the engine can run: a [`Simulate`], or [`Dynamic`].
+pub(crate) trait Simulable: Hosted<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static {}
+
+impl<P: Hosted<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static> Simulable for P {}
+
+/// A protocol that can be simulated. Implemented automatically for every [`Launch`] with thread-safe types.
+pub trait Simulate: Launch<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static {}
+
+impl<P: Launch<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static> Simulate for P {}

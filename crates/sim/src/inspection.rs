@@ -1,6 +1,9 @@
 //! The state that the simulator keeps for a peer (timers, queued input, clock and disk), excluding protocol state.
 
+use rumormill_core::trace::Event;
 use rumormill_core::{Instant, PeerId};
+
+use crate::shard::probe::Body;
 
 /// The runtime state of one peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -136,4 +139,13 @@ pub struct DiskEntry {
     pub value: Option<Vec<u8>>,
     /// The time at which a pending write becomes durable, or `None` if the entry is durable.
     pub durable_at: Option<Instant>,
+}
+
+/// The event at which a replay stopped.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Found {
+    /// The event, as it appears in a recording.
+    pub event: Event,
+    /// The event's message, if it has one.
+    pub message: Option<Body>,
 }

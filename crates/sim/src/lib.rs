@@ -22,45 +22,55 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod assembly;
 mod calendar;
 mod calls;
 mod delta_debugging;
 pub mod determinism;
 mod digest;
 mod director;
+mod draws;
 mod engine;
 mod event;
+mod evidence;
+mod exhaustive;
+mod explain;
 mod explore;
 mod faults;
 mod inspection;
 pub mod limits;
 pub mod lock_step;
-mod machine;
 mod monitor;
 mod network;
 mod panics;
 mod peers;
+mod pipeline;
 mod recording;
+mod recoveries;
 mod replay;
 mod report;
 pub mod search;
 mod settings;
 mod shard;
+mod shrinker;
 mod simulation;
+mod steering;
 pub mod testing;
 pub mod tree;
 
 pub use delta_debugging::{Shrunk, lighter_plans, shrink};
 pub use digest::{Digest, DigestError};
+pub use engine::save::{LoadError, SaveError};
+pub use event::Simulate;
 #[doc(hidden)] // The former name. Variants cannot be imported through a type alias.
 pub use explore::SeedResult as Verdict;
 pub use explore::{Exploration, Explored, SeedResult, explore};
-pub use inspection::{Clock, DiskEntry, DiskView, Inspection, Listed, PeerStatus, Pending, What};
+pub use inspection::{Clock, DiskEntry, DiskView, Found, Inspection, Listed, PeerStatus, Pending, What};
 pub use monitor::{Checks, EXACT_PEERS, LOOK_PEERS};
 pub use network::LATENCY_MIN;
 pub use panics::catch_panic;
-pub use replay::{Found, Retrace};
+pub use replay::Retrace;
 pub use report::{Messages, Report, Status, TargetReport};
 pub use settings::{Settings, SettingsError, StopRule};
 pub use shard::probe::Body;
-pub use simulation::{LoadError, SaveError, Simulate, Simulation, Snapshot, Unrecorded};
+pub use simulation::{Simulation, Snapshot, Unrecorded};

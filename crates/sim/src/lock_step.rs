@@ -10,6 +10,4 @@ mod server;
 pub mod wire;
 
 #[cfg(unix)]
-pub(crate) use server::Served;
-#[cfg(unix)]
 pub use server::{serve, serve_and_search, serve_opaque};

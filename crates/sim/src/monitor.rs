@@ -8,20 +8,15 @@ use std::borrow::Cow;
 
 use rumormill_check::workload::{RECOVERS, recovers_finally};
 use rumormill_core::dynamic::{self, Dynamic};
+use rumormill_core::facts::Complaint;
 use rumormill_core::plan::Plan;
-use rumormill_core::property::{
-    Evidence, Invariant, Monitor, Peer, Peers, Property, Rule, UNDECIDED, Violation, World,
-};
+use rumormill_core::property::{Evidence, Invariant, Monitor, Peers, Property, Rule, Violation, World};
 use rumormill_core::trace::{Event as TraceEvent, EventId, Kind};
-use rumormill_core::{Instant, PeerId, Protocol, Seat};
+use rumormill_core::{Instant, PeerId, Protocol};
 
-use crate::catch_panic;
-use crate::event::Layout;
-use crate::machine::Simulable;
+use crate::panics::catch;
 use crate::peers::{Cell, UP};
-use crate::recording::{Kinds, Recording};
-use crate::shard::activate::Trigger;
-use crate::shard::{CauseOf, Shard};
+use crate::recording::Kinds;
 
 /// In runs of up to this many peers, global invariants are checked after every activation.
 pub const EXACT_PEERS: u32 = 256;
@@ -79,27 +74,29 @@ impl<P: Protocol> Checks<P> {
 
 /// The properties that a shard checks, and the violations found.
 pub(crate) struct InvariantMonitor<P: Protocol> {
-    properties: Vec<Property<P>>,
-    invariants: Vec<(&'static str, Box<dyn Invariant<P>>)>,
+    pub(crate) properties: Vec<Property<P>>,
+    pub(crate) invariants: Vec<(&'static str, Box<dyn Invariant<P>>)>,
     /// The monitors of trace properties. Empty except in the first shard, which checks the whole trace.
-    trace_monitors: Vec<(&'static str, Box<dyn Monitor + Send>)>,
+    pub(crate) trace_monitors: Vec<(&'static str, Box<dyn Monitor + Send>)>,
     /// A bit set of the event kinds passed to the trace monitors so far.
-    kinds_read: u32,
+    pub(crate) kinds_read: u32,
     /// Global invariants are checked every `every` activations, starting at activation `from`.
-    every: u64,
-    from: u64,
+    pub(crate) every: u64,
+    pub(crate) from: u64,
     /// The activation count at which the global invariants last held.
-    last_held_at: u64,
+    pub(crate) last_held_at: u64,
     /// The violations found in this window. Only the earliest are kept, so they all have the same timestamp.
-    found: Vec<TraceEvent>,
-    found_at: Option<u64>,
+    pub(crate) found: Vec<TraceEvent>,
+    pub(crate) found_at: Option<u64>,
     /// The violation that ended the run, or all violations found at its end. Only the first shard sets this.
     pub(crate) violations: Vec<Violation>,
+    /// The facts of each violation that this shard has found. A trace event, which takes it to the first shard, has none.
+    pub(crate) complaints: Vec<(Violation, Complaint)>,
     /// The properties whose final checks could not decide, each with the reason.
     pub(crate) undecided: Vec<(&'static str, String)>,
     /// The time of the last trace event that was checked.
-    read_to: Instant,
-    is_end_checked: bool,
+    pub(crate) read_to: Instant,
+    pub(crate) is_end_checked: bool,
 }
 
 impl<P: Protocol> InvariantMonitor<P> {
@@ -125,6 +122,7 @@ impl<P: Protocol> InvariantMonitor<P> {
             found: Vec::new(),
             found_at: None,
             violations: Vec::new(),
+            complaints: Vec::new(),
             undecided: Vec::new(),
             read_to: Instant::ZERO,
             is_end_checked: false,
@@ -140,6 +138,7 @@ impl<P: Protocol> InvariantMonitor<P> {
             trace_monitors: trace_monitors.collect::<Option<_>>()?,
             found: self.found.clone(),
             violations: self.violations.clone(),
+            complaints: self.complaints.clone(),
             undecided: self.undecided.clone(),
             ..*self
         })
@@ -149,8 +148,9 @@ impl<P: Protocol> InvariantMonitor<P> {
     pub(crate) fn suspect(&self, ignored: &[&str]) -> Option<&'static str> {
         let mut candidates =
             self.trace_monitors.iter().filter(|(name, it)| !it.is_liveness() && !ignored.contains(name));
-        let fails =
-            |mut it: Box<dyn Monitor + Send>| checked(|| it.end()).is_err_and(|why| !why.starts_with(UNDECIDED));
+        let fails = |mut monitor: Box<dyn Monitor + Send>| {
+            !matches!(checked(|| monitor.conclude()), Ok(()) | Err(Complaint::Undecided(_)))
+        };
         candidates.find(|(_, it)| it.fork().is_some_and(fails)).map(|(name, _)| *name)
     }
 
@@ -197,8 +197,35 @@ impl<P: Protocol> InvariantMonitor<P> {
         self.found_at.is_some()
     }
 
+    /// Returns the released form of a complaint, and keeps its facts.
+    fn violation(
+        &mut self,
+        property: &str,
+        time: Instant,
+        event: Option<EventId>,
+        peer: u32,
+        complaint: Complaint,
+    ) -> Violation {
+        let violation = Violation { property: property.into(), time, event, peer, text: complaint.to_string() };
+        self.complaints.push((violation.clone(), complaint));
+        violation
+    }
+
+    /// Returns the facts of a violation, if this shard has found it.
+    pub(crate) fn complaint_of(&self, violation: &Violation) -> Option<&Complaint> {
+        self.complaints.iter().find(|(found, _)| found == violation).map(|(_, complaint)| complaint)
+    }
+
     /// Queues a violation as a trace event, which sorts by the time and id of the event that exposed it.
-    pub(crate) fn note(&mut self, time: u64, event: Option<EventId>, peer: u32, property: &'static str, text: String) {
+    pub(crate) fn note(
+        &mut self,
+        time: u64,
+        event: Option<EventId>,
+        peer: u32,
+        property: &'static str,
+        complaint: Complaint,
+    ) {
+        let Violation { text, .. } = self.violation(property, Instant::from_nanos(time), event, peer, complaint);
         let id = event.unwrap_or_default();
         let mut found = TraceEvent::new(id, Instant::from_nanos(time), PeerId(0), Kind::Violated);
         found.other = Some(PeerId(peer.into()));
@@ -214,7 +241,7 @@ impl<P: Protocol> InvariantMonitor<P> {
     }
 
     /// Feeds sorted trace events to the trace monitors and returns the first violation.
-    fn first(&mut self, record: &[TraceEvent]) -> Option<Violation> {
+    pub(crate) fn first(&mut self, record: &[TraceEvent]) -> Option<Violation> {
         for event in record {
             if event.kind == Kind::Violated {
                 let peer = event.other.map_or(0, |peer| peer.0 as u32);
@@ -222,10 +249,9 @@ impl<P: Protocol> InvariantMonitor<P> {
                 return Some(Violation { property, time: event.time, event: event.cause, peer, text });
             }
             self.kinds_read |= 1 << event.kind as u32;
-            for (property, trace_monitor) in &mut self.trace_monitors {
-                if let Err(text) = checked(|| trace_monitor.event(event)) {
-                    let (property, peer) = ((*property).to_string(), event.peer.0 as u32);
-                    return Some(Violation { property, time: event.time, event: Some(event.id), peer, text });
+            for &mut (property, ref mut trace_monitor) in &mut self.trace_monitors {
+                if let Err(complaint) = checked(|| trace_monitor.event(event)) {
+                    return Some(self.violation(property, event.time, Some(event.id), event.peer.0 as u32, complaint));
                 }
             }
         }
@@ -238,22 +264,23 @@ impl<P: Protocol> InvariantMonitor<P> {
         if std::mem::replace(&mut self.is_end_checked, true) || !self.violations.is_empty() {
             return;
         }
-        let mut wrong = |name: &'static str, text: String| match text.strip_prefix(UNDECIDED) {
-            Some(why) => self.undecided.push((name, why.into())),
-            None => {
-                self.violations.push(Violation { property: name.into(), time: world.time, event: None, peer: 0, text })
-            }
-        };
+        let mut results = Vec::new();
         for property in &self.properties {
-            if let Rule::Always(check) | Rule::Eventually(check) = &property.rule
-                && let Err(text) = checked(|| check(world))
-            {
-                wrong(property.name, text);
+            if let Rule::Always(check) | Rule::Eventually(check) = &property.rule {
+                results.push((property.name, checked(|| check(world))));
             }
         }
         for (property, trace_monitor) in &mut self.trace_monitors {
-            if let Err(text) = checked(|| trace_monitor.end()) {
-                wrong(property, text);
+            results.push((property, checked(|| trace_monitor.conclude())));
+        }
+        for (property, result) in results {
+            match result {
+                Ok(()) => {}
+                Err(Complaint::Undecided(why)) => self.undecided.push((property, why)),
+                Err(complaint) => {
+                    let violation = self.violation(property, world.time, None, 0, complaint);
+                    self.violations.push(violation);
+                }
             }
         }
     }
@@ -264,97 +291,15 @@ impl<P: Protocol> InvariantMonitor<P> {
     }
 }
 
-impl<P: Simulable, F: Layout<P>> Shard<P, F> {
-    /// Checks the per-peer and global invariants after an activation.
-    pub(crate) fn check_activation(&mut self, trigger: &Trigger<CauseOf<P, F>>) {
-        let Some(mut monitor) = self.monitor.take() else { return };
-        let &Trigger { time, index, cause } = trigger;
-        if monitor.found_at.is_none_or(|found_at| time <= found_at)
-            && let Some((property, text)) = self.find_violation(&mut monitor, time, index)
-        {
-            let number = self.first + index as u32;
-            monitor.note(time, F::Recorder::id(cause), number, property, text);
-        }
-        self.monitor = Some(monitor);
-    }
-
-    /// Returns the first property that is violated after an activation of this peer, and the reason.
-    fn find_violation(
-        &self,
-        monitor: &mut InvariantMonitor<P>,
-        time: u64,
-        index: usize,
-    ) -> Option<(&'static str, String)> {
-        let time = Instant::from_nanos(time);
-        let seat = Seat { peerid: self.first + index as u32, peers: self.shared.peers };
-        let peer = Peer { seat, is_up: true, state: &self.cells[index].state, config: &*self.config, time };
-        let activations = self.tally.events;
-        let is_due = activations >= monitor.from && activations.is_multiple_of(monitor.every);
-        let cells = Cells(&self.cells);
-        let world = World::new(time, self.shared.seed, &*self.config, &cells);
-        let mut current = "";
-        let result = checked(|| {
-            for property in &monitor.properties {
-                current = property.name;
-                match &property.rule {
-                    Rule::Each(check) => check(&peer)?,
-                    Rule::Always(check) if is_due => check(&world)?,
-                    _ => {}
-                }
-            }
-            monitor.invariants.iter_mut().try_for_each(|(name, invariant)| {
-                current = name;
-                invariant.check(&peer, &world)
-            })
-        });
-        if let Err(text) = result {
-            return Some((current, text));
-        }
-        if is_due {
-            monitor.last_held_at = activations;
-        }
-        None
-    }
-
-    /// Takes the trace events and violations since the last call.
-    pub(crate) fn take_record(&mut self) -> Vec<TraceEvent> {
-        let mut record = self.recorder.take();
-        if let Some(monitor) = &mut self.monitor {
-            record.append(&mut monitor.take());
-        }
-        record
-    }
-
-    /// Checks the trace events of all shards. Called only on the first shard. The trace keeps only the earliest
-    /// violation, timestamped 1 ns after the event that exposed it so that it sorts after that event.
-    pub(crate) fn read(&mut self, record: &mut Vec<TraceEvent>) {
-        let Some(monitor) = &mut self.monitor else { return };
-        record.sort_by_key(|event| (event.time, event.id));
-        let violation = if monitor.violations.is_empty() { monitor.first(record) } else { None };
-        record.retain(|event| event.kind != Kind::Violated);
-        monitor.read_to = record.last().map_or(monitor.read_to, |event| event.time.max(monitor.read_to));
-        if let Some(violation) = violation {
-            monitor.violations.push(violation.clone());
-            record.append(&mut self.record_violation(violation.time.as_nanos() + 1, &violation));
-        }
-    }
-
-    /// Records a violation and returns its trace event.
-    pub(crate) fn record_violation(&mut self, time: u64, violation: &Violation) -> Vec<TraceEvent> {
-        self.recorder.write(time, 0, Kind::Violated, CauseOf::<P, F>::default(), |event| {
-            event.other = (violation.peer > 0).then(|| PeerId(violation.peer.into()));
-            event.cause = violation.event;
-            event.name = Cow::Owned(violation.property.clone());
-            event.text.clone_from(&violation.text);
-        });
-        self.recorder.take()
-    }
-}
-
 /// Runs a check, treating a panic as a failure.
-pub(crate) fn checked(check: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
-    let result = catch_panic(check).unwrap_or_else(|why| Err(format!("the property {why}")));
-    result.map_err(|text| if text.is_empty() { "the check returned an error without a message".into() } else { text })
+pub(crate) fn checked<E: Into<Complaint>>(check: impl FnOnce() -> Result<(), E>) -> Result<(), Complaint> {
+    let result = catch(check).map_err(|complaint| complaint.blaming("the property"))?;
+    result.map_err(|error| match error.into() {
+        Complaint::Failed(_, text) if text.is_empty() => {
+            Complaint::failure("the check returned an error without a message")
+        }
+        complaint => complaint,
+    })
 }
 
 /// The peers of a single-shard run.

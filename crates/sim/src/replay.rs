@@ -7,10 +7,9 @@ use rumormill_core::dynamic::{Config, Dynamic};
 use rumormill_core::trace::{Event, EventId};
 use rumormill_core::{Instant, Outcome};
 
-use crate::inspection::Inspection;
-use crate::machine::{self, Machine};
-use crate::shard::probe::Body;
-use crate::{Report, Settings, SettingsError, Simulate, Status};
+use crate::engine::TypedControl;
+use crate::inspection::{Found, Inspection};
+use crate::{Report, Settings, SettingsError, Simulate, Status, assembly};
 
 /// A replay that assigns the same event ids as a recording and can stop after any event. It only moves forward, so
 /// clone it to keep a checkpoint.
@@ -28,19 +27,10 @@ use crate::{Report, Settings, SettingsError, Simulate, Status};
 /// # }
 /// ```
 pub struct Retrace<P: ?Sized> {
-    machine: Box<dyn Machine<Dynamic>>,
+    machine: Box<dyn TypedControl<Dynamic>>,
     watched: u32,
     clone: fn(&Dynamic) -> Dynamic,
     protocol: PhantomData<fn(&P)>,
-}
-
-/// The event at which a replay stopped.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Found {
-    /// The event, as it appears in a recording.
-    pub event: Event,
-    /// The event's message, if it has one.
-    pub message: Option<Body>,
 }
 
 impl<P: Simulate + Clone> Retrace<P> {
@@ -81,7 +71,7 @@ impl<P: ?Sized> Retrace<P> {
         clone: fn(&Dynamic) -> Dynamic,
     ) -> Result<Self, SettingsError> {
         settings.validate_against::<Q>(&config)?;
-        let machine = machine::recorded(Config::new::<Q>(config), settings);
+        let machine = assembly::recorded(Config::new::<Q>(config), settings);
         let mut retrace = Self { machine, watched: 0, clone, protocol: PhantomData };
         retrace.machine.count_only();
         retrace.watch(0);
@@ -98,7 +88,7 @@ impl<P: ?Sized> Retrace<P> {
         sink: &mut dyn FnMut(&Event),
     ) -> Result<(), SettingsError> {
         settings.validate_against::<Q>(&config)?;
-        let mut machine = machine::recorded(Config::new::<Q>(config), settings);
+        let mut machine = assembly::recorded(Config::new::<Q>(config), settings);
         // Watching installs the probe that sees the messages.
         machine.watch(0, |_| unreachable!("there is no peer 0 to copy"));
         machine.advance(until, sink);

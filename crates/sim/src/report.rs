@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use rumormill_core::facts::{Complaint, Refusal, Symptom};
 use rumormill_core::property::Violation;
 use rumormill_core::{Instant, Outcome};
 use serde::{Deserialize, Serialize};
 
 use crate::Digest;
-use crate::lock_step::wire::REFUSED;
 
 /// The outcome and statistics of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -42,14 +42,46 @@ pub struct Report {
     /// checked periodically rather than after every event (see [`EXACT_PEERS`](crate::EXACT_PEERS)). Rerun with
     /// [`Checks::exactly_from`](crate::Checks::exactly_from) to find the exact event.
     pub well_at: Option<u64>,
+    /// The facts of each of the `violations`, and then those of the `failure`.
+    #[serde(default)]
+    pub complaints: Vec<Complaint>,
 }
 
 impl Report {
     /// Returns the error of the harness that ended the run, such as a client that hangs. It is no bug of the service.
     #[must_use]
     pub fn refusal(&self) -> Option<&str> {
-        let mut texts = self.violations.iter().map(|violation| &violation.text).chain(&self.failure);
-        texts.find_map(|text| text.split_once(REFUSED)).map(|(_, why)| why)
+        if self.complaints.is_empty() {
+            // A report that an earlier release has stored has only texts.
+            return Refusal::in_stored(self.failure_text());
+        }
+        self.refused().map(Refusal::why)
+    }
+
+    /// Like [`Report::refusal`], with its kind.
+    #[must_use]
+    pub fn refused(&self) -> Option<&Refusal> {
+        self.complaints.iter().find_map(|complaint| match complaint {
+            Complaint::Refused(refusal) => Some(refusal),
+            _ => None,
+        })
+    }
+
+    /// Returns how the first violation shows, or else the failure.
+    pub(crate) fn symptom(&self) -> &Symptom {
+        self.complaints.first().and_then(Complaint::symptom).unwrap_or(&Symptom::Other)
+    }
+
+    /// Returns the text of that one.
+    pub(crate) fn failure_text(&self) -> &str {
+        let of_violation = self.violations.first().map(|violation| &violation.text);
+        of_violation.or(self.failure.as_ref()).map_or("", String::as_str)
+    }
+
+    /// Returns how the violation of a property shows, if there is one.
+    pub(crate) fn symptom_of(&self, property: &str) -> Option<&Symptom> {
+        let index = self.violations.iter().position(|violation| violation.property == property)?;
+        self.complaints.get(index)?.symptom()
     }
 }
 

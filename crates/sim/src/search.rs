@@ -23,77 +23,76 @@ use std::time::Duration;
 use rumormill_core::Outcome;
 use rumormill_core::explanation::Explanation;
 use rumormill_core::plan::words::span;
-pub use rumormill_core::property::Gap;
 use serde::{Deserialize, Serialize};
 
+use crate::evidence::Summary;
 use crate::explore::available_threads;
-use crate::testing::{Failure, Summary};
 use crate::{Report, Settings, Simulate};
-use remote::{Output, Task};
 
-mod activity;
-pub(crate) mod assertions;
+pub use rumormill_core::property::Gap;
+
+pub(crate) mod budgets;
 mod case;
-mod corpus;
+pub(crate) mod corpus;
 mod crash_points;
 mod events;
-mod evidence;
-mod exhaustive;
-mod explain;
-mod gravity;
+pub(crate) mod gravity;
 mod isolation;
-mod jobs;
-mod liveness;
-mod part;
+pub(crate) mod jobs;
+pub(crate) mod liveness;
+pub(crate) mod part;
 mod planner;
-pub(crate) mod recoveries;
-pub(crate) mod remote;
-mod rounds;
-mod shrinker;
-mod subject;
+pub(crate) mod rounds;
+pub(crate) mod sizes;
+pub(crate) mod subject;
 
-pub use activity::{Activity, Handlers, Operations, Runs};
+pub use budgets::Budgets;
 #[doc(hidden)]
 pub use case::{Case, shell_word};
-pub use evidence::{Assessment, Inconclusive};
-pub use exhaustive::{Budgets, Counterpath, Exhaustive, Extent, Verdict};
-#[doc(hidden)]
-pub use exhaustive::{Identity, TIME_BUDGET};
 #[doc(hidden)]
 pub use isolation::Fork;
 #[doc(hidden)]
 pub use liveness::without_faults;
 pub use part::{Cause, Part};
-#[doc(hidden)]
-pub use remote::{Exchange, SEARCH_VERSION};
-pub use shrinker::{SHRINK_TRIES_MAX, WORKLOAD_SIZES};
+pub use sizes::WORKLOAD_SIZES;
 pub use subject::Subject;
 #[doc(hidden)]
 pub use subject::cargo_test::CargoTest;
 pub(crate) use subject::test_line;
+#[doc(hidden)]
+pub use subject::{Exchange, Identity};
+
+// Users find the types of all stages here. The search itself uses none of the later stages.
+pub use crate::evidence::{Activity, Assessment, Handlers, Inconclusive, Operations, Runs};
+#[doc(hidden)]
+pub use crate::exhaustive::TIME_BUDGET;
+pub use crate::exhaustive::{Counterpath, Exhaustive, Extent, Verdict};
+#[doc(hidden)]
+pub use crate::pipeline::remote::SEARCH_VERSION;
+pub use crate::shrinker::SHRINK_TRIES_MAX;
 
 /// Returns settings with fewer peers or operations than the given ones, smallest first.
 type Smaller<'a> = dyn Fn(&Settings) -> Vec<Settings> + Sync + 'a;
 
 /// The wall time that shrinking and explaining each get even if the time budget is spent.
-const GRACE: Duration = Duration::from_secs(5);
+pub(crate) const GRACE: Duration = Duration::from_secs(5);
 
 /// A search over a range of seeds. Without a time budget, its result does not depend on the machine or the threads.
 pub struct Search<'a> {
-    subject: Subject,
-    seeds: RangeInclusive<u64>,
-    settings: Box<dyn Fn(u64) -> Settings + Sync + 'a>,
-    smaller: Box<Smaller<'a>>,
-    progress: Box<dyn Fn(Progress<'_>) + Sync + 'a>,
-    is_cancelled: Box<dyn Fn() -> bool + Sync + 'a>,
+    pub(crate) subject: Subject,
+    pub(crate) seeds: RangeInclusive<u64>,
+    pub(crate) settings: Box<dyn Fn(u64) -> Settings + Sync + 'a>,
+    pub(crate) smaller: Box<Smaller<'a>>,
+    pub(crate) progress: Box<dyn Fn(Progress<'_>) + Sync + 'a>,
+    pub(crate) is_cancelled: Box<dyn Fn() -> bool + Sync + 'a>,
     /// The number of seeds after which the settings repeat, if that is known.
-    period: Option<u64>,
-    threads: u32,
-    time_budget: Option<Duration>,
-    is_guided: bool,
-    tries_all_seeds: bool,
-    allowed: Vec<Gap>,
-    folder: Option<PathBuf>,
+    pub(crate) period: Option<u64>,
+    pub(crate) threads: u32,
+    pub(crate) time_budget: Option<Duration>,
+    pub(crate) is_guided: bool,
+    pub(crate) tries_all_seeds: bool,
+    pub(crate) allowed: Vec<Gap>,
+    pub(crate) folder: Option<PathBuf>,
 }
 
 /// A progress notification from a search.
@@ -189,26 +188,6 @@ pub struct Counterexample {
     pub branched_at: Option<Duration>,
 }
 
-impl Counterexample {
-    /// Explains a failing run. The explanation gets a grace period of its own, even if `is_over` is already true.
-    fn explained(
-        search: &Search<'_>,
-        settings: Settings,
-        report: Report,
-        reason: String,
-        is_over: &dyn Fn() -> bool,
-    ) -> Self {
-        let is_grace_over = rounds::deadline(search, Some(GRACE));
-        let story = search.subject.story(&settings, &|| is_over() && is_grace_over());
-        let reason = match report.outcome {
-            Outcome::Violated => subject::violations(&report, &story.names),
-            _ => reason,
-        };
-        let (explanation, json) = (story.lines(), Case::json(&search.subject, &settings, &report, &reason));
-        Self { settings, report, reason, explanation, story, json, tries: 0, is_minimal: true, branched_at: None }
-    }
-}
-
 impl fmt::Display for Counterexample {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.reason)?;
@@ -237,7 +216,7 @@ impl<'a> Search<'a> {
         Self::with_threads(subject, seeds, settings, available_threads())
     }
 
-    fn with_threads(
+    pub(crate) fn with_threads(
         subject: Subject,
         seeds: RangeInclusive<u64>,
         settings: impl Fn(u64) -> Settings + Sync + 'a,
@@ -247,7 +226,7 @@ impl<'a> Search<'a> {
             subject,
             seeds,
             settings: Box::new(settings),
-            smaller: Box::new(shrinker::smaller),
+            smaller: Box::new(sizes::smaller),
             progress: Box::new(|_| {}),
             is_cancelled: Box::new(|| false),
             period: None,
@@ -321,78 +300,13 @@ impl<'a> Search<'a> {
         Self { period: Some(period.max(1)), ..self }
     }
 
-    /// Runs the search.
-    #[must_use]
-    #[inline(never)]
-    pub fn run(&self) -> Findings {
-        let is_over = rounds::deadline(self, self.time_budget);
-        if let Some(Output::Findings(findings)) = self.in_child(|| Task::Run) {
-            return *findings;
-        }
-        let part = rounds::run(self, self.seeds.clone());
-        let is_grace_over = rounds::deadline(self, Some(GRACE));
-        part::merge(self, vec![part], &|| is_over() && is_grace_over())
-    }
-
-    /// Searches some of the seeds, without shrinking a failure.
-    #[must_use]
-    #[inline(never)]
-    pub fn run_part(&self, seeds: RangeInclusive<u64>) -> Part {
-        match self.in_child(|| Task::RunPart(seeds.clone())) {
-            Some(Output::Part(part)) => *part,
-            _ => rounds::run(self, seeds),
-        }
-    }
-
-    /// Merges partial results, which must be in seed order, and shrinks the first failure. Without branching, the
-    /// result equals that of [`Search::run`]. With branching it may differ, because parts do not share coverage.
-    #[must_use]
-    #[inline(never)]
-    pub fn merge(&self, parts: Vec<Part>) -> Findings {
-        match self.in_child(|| Task::Merge(parts.clone())) {
-            Some(Output::Findings(findings)) => *findings,
-            _ => part::merge(self, parts, &|| self.is_cancelled()),
-        }
-    }
-
-    fn settings_of(&self, seed: u64) -> Settings {
+    pub(crate) fn settings_of(&self, seed: u64) -> Settings {
         let mut settings = Settings { seed, ..(self.settings)(seed) };
         settings.plan.allow(&self.allowed);
         settings
     }
 
-    fn is_cancelled(&self) -> bool {
+    pub(crate) fn is_cancelled(&self) -> bool {
         (self.is_cancelled)()
-    }
-
-    /// Runs the search as a test, and [saves](Search::save_to) any counterexample. To open that file, `rumormill run`
-    /// reruns the test as a child process. In that case this method serves the protocol to it and then exits.
-    ///
-    /// # Errors
-    /// When a run fails, or the search is [inconclusive](Gap).
-    pub fn check(&self) -> Result<Summary, Failure> {
-        self.subject.serve_if_requested();
-        if self.subject.names().is_empty() && !self.seeds.is_empty() {
-            return Err(Failure::NoProperties);
-        }
-        let Findings { summary, finding, inconclusive, .. } = self.run();
-        match finding {
-            None if summary.seeds == 0 && inconclusive.is_none() => Err(Failure::NoSeeds),
-            None => inconclusive.map_or(Ok(summary), |mut why| {
-                let case = why.run.as_deref().and_then(|json| Case::parse(json).ok());
-                why.text.extend(case.map(|case| case.save(self.folder.as_deref(), &self.subject)));
-                Err(Failure::Inconclusive(why))
-            }),
-            Some(Finding::Nondeterminism { seed, text } | Finding::Invalid { seed, text }) => {
-                Err(Failure::Seed { seed, reason: text })
-            }
-            Some(Finding::Counterexample(found)) => {
-                let saved = Case::parse(&found.json).map(|case| case.save(self.folder.as_deref(), &self.subject));
-                Err(Failure::Seed {
-                    seed: found.settings.seed,
-                    reason: format!("{found}{}", saved.unwrap_or_default()),
-                })
-            }
-        }
     }
 }

@@ -93,19 +93,16 @@ impl Settings {
 #[non_exhaustive]
 pub enum SettingsError {
     /// The number of peers is zero or too large.
-    #[error("peers: {peers} is not between 1 and {MAX_PEERS}")]
     Peers {
         /// The requested number.
         peers: u32,
     },
     /// The number of threads is zero or too large.
-    #[error("threads: {threads} is not between 1 and {}", limits::THREADS)]
     Threads {
         /// The requested number.
         threads: u32,
     },
     /// The topology has too many edges.
-    #[error("topology: {peers} peers with up to {degree} neighbors each are too many; reduce the peers or the degree")]
     Topology {
         /// The number of peers.
         peers: u32,
@@ -113,7 +110,6 @@ pub enum SettingsError {
         degree: u64,
     },
     /// A probability is not between 0 and 1.
-    #[error("{field}: {value} is not between 0 and 1")]
     Probability {
         /// The path of the field.
         field: String,
@@ -121,10 +117,8 @@ pub enum SettingsError {
         value: f64,
     },
     /// The run has ended, so no fault can be injected.
-    #[error("the run has ended")]
     Ended,
     /// A value is outside the range that the simulator supports.
-    #[error("{field}: {why}")]
     Value {
         /// The path of the field.
         field: String,
@@ -133,7 +127,40 @@ pub enum SettingsError {
     },
 }
 
+/// The reason of [`SettingsError::lacks_operations`].
+const NO_OPERATIONS: &str = "clients need Launch::operation, and Launch::request to parse its text";
+
+impl std::fmt::Display for SettingsError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        if *self != Self::Ended {
+            write!(f, "{}: ", self.field())?;
+        }
+        f.write_str(&self.why())
+    }
+}
+
 impl SettingsError {
+    /// Says what is wrong with the [field](SettingsError::field).
+    #[must_use]
+    pub fn why(&self) -> String {
+        match self {
+            Self::Peers { peers } => format!("{peers} is not between 1 and {MAX_PEERS}"),
+            Self::Threads { threads } => format!("{threads} is not between 1 and {}", limits::THREADS),
+            Self::Topology { peers, degree } => {
+                format!("{peers} peers with up to {degree} neighbors each are too many; reduce the peers or the degree")
+            }
+            Self::Probability { value, .. } => format!("{value} is not between 0 and 1"),
+            Self::Ended => "the run has ended".into(),
+            Self::Value { why, .. } => why.clone(),
+        }
+    }
+
+    /// Whether the plan has clients, and the protocol nothing for them to call.
+    #[must_use]
+    pub fn lacks_operations(&self) -> bool {
+        matches!(self, Self::Value { why, .. } if why == NO_OPERATIONS)
+    }
+
     /// Returns the path of the invalid field.
     #[must_use]
     pub fn field(&self) -> &str {

@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
+use rumormill_core::behaviour::{Behaviour, Behaviours};
+use rumormill_core::facts::Complaint;
 use rumormill_core::plan::{Churn, Conditions, Disk as DiskPlan, Fault, FileSystemModel, Timed};
 use rumormill_core::{Init, Parameters, PeerId, Protocol, Seat};
 
+use crate::Settings;
 use crate::calendar::{BUCKET_BITS, Calendar};
 use crate::digest::Digest;
-use crate::director::Director;
-use crate::event::{Event, EventOf, Input, Layout};
+use crate::event::{Event, EventOf, Input, Layout, Simulable};
 use crate::faults::ScheduledFault;
-use crate::machine::Simulable;
 use crate::monitor::InvariantMonitor;
 use crate::network::Network;
 use crate::peers::backlog::Backlog;
@@ -22,12 +23,15 @@ use crate::peers::targets::Targets;
 use crate::peers::{Cell, INTERCEPTED, PeerMeta, Sparse};
 use crate::recording::Recording;
 use crate::report::Messages;
-use crate::{Settings, shard::buffer::Effect, shard::probe::Probe};
+use crate::steering::Steering;
+use buffer::Effect;
+use probe::Probe;
 
 pub(crate) mod activate;
 pub(crate) mod activity;
 mod announce;
 pub(crate) mod buffer;
+mod checks;
 mod churn;
 pub(crate) mod coverage;
 mod director_hooks;
@@ -113,7 +117,7 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     pub(crate) recorder: F::Recorder,
     pub(crate) tally: Tally,
     /// Why the run cannot go on.
-    pub(crate) failure: Option<String>,
+    pub(crate) failure: Option<Complaint>,
     /// Whether a handler's panic ends the run instead of unwinding.
     pub(crate) catches_panics: bool,
     /// The number of short timers that each peer has set in the millisecond `short_timers_at`.
@@ -138,12 +142,12 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     pub(crate) overran_to: u64,
     /// See [`Fault::EventLimit`].
     pub(crate) event_limit: u64,
-    pub(crate) director: Option<Box<Director>>,
+    pub(crate) director: Option<Box<dyn Steering>>,
     /// The time of the director's next wake-up.
     director_due: Option<u64>,
     pub(crate) coverage: Option<Box<coverage::CoverageRecorder<P>>>,
     pub(crate) activity: Option<Box<activity::ActivityRecorder>>,
-    pub(crate) assertions: crate::search::assertions::Assertions,
+    pub(crate) assertions: crate::evidence::assertions::Assertions,
     /// If set, collects random losses, delays and duplicates as per-message faults. If a base latency is given, any
     /// transit time beyond it counts as a delay.
     pub(crate) itemized: Option<(Vec<Timed>, Option<std::time::Duration>)>,
@@ -201,7 +205,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             sessions::Sessions::of(&settings.plan),
             Network::new(shared.seed, &settings.plan.network).sharing(shared.shared_start),
         );
-        if shared.file_system.is_some() && P::tested_servers(&config).is_some() {
+        if Behaviours::of(shared.file_system).has(Behaviour::DrawsByTime) && P::tested_servers(&config).is_some() {
             network.draw_by_time();
         }
         if sessions.is_some() {
@@ -321,7 +325,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             delays_stop: false.into(),
             overran_to: self.overran_to,
             event_limit: self.event_limit,
-            director: self.director.clone(),
+            director: self.director.as_deref().map(Steering::duplicate),
             director_due: self.director_due,
             coverage: None,
             activity: None,

@@ -5,24 +5,18 @@ use std::time::Duration;
 use rumormill_core::dynamic::Config;
 use rumormill_core::plan::{Fault, Plan};
 use rumormill_core::trace::{Event as TraceEvent, Sink};
-use rumormill_core::{Instant, Launch, Outcome, Protocol};
+use rumormill_core::{Instant, Outcome, Protocol};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::machine::{self, Backend};
+use crate::assembly::{self, Backend};
+use crate::engine::save::{LoadError, SaveError};
+use crate::event::Simulate;
 use crate::recording::{Silent, Tracing};
 use crate::{Report, Settings, SettingsError, Status};
 
 mod checked;
 mod load;
-pub(crate) mod save;
-
-pub use save::{LoadError, SaveError};
-
-/// A protocol that can be simulated. Implemented automatically for every [`Launch`] with thread-safe types.
-pub trait Simulate: Launch<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static {}
-
-impl<P: Launch<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static> Simulate for P {}
 
 /// One run in virtual time. It advances only when a `run` method is called, and dropping it ends it.
 ///
@@ -58,7 +52,10 @@ impl<P: Simulate> Simulation<P> {
     /// When the settings are invalid; the error names the field.
     pub fn new(config: P::Config, settings: Settings) -> Result<Self, SettingsError> {
         settings.validate_against::<P>(&config)?;
-        Ok(Self { backend: Backend::Erased(machine::unrecorded(Config::new::<P>(config), settings)), sink: Unrecorded })
+        Ok(Self {
+            backend: Backend::Erased(assembly::unrecorded(Config::new::<P>(config), settings)),
+            sink: Unrecorded,
+        })
     }
 
     /// Like [`Simulation::new`], but specializes the engine for `P`. Intended for runs with up to millions of peers.
@@ -73,7 +70,7 @@ impl<P: Simulate> Simulation<P> {
             return Self::new(config, settings);
         }
         settings.validate_against::<P>(&config)?;
-        let machine = machine::monomorphized::<P, Silent>(config, settings);
+        let machine = assembly::monomorphized::<P, Silent>(config, settings);
         Ok(Self { backend: Backend::Monomorphized(machine), sink: Unrecorded })
     }
 
@@ -98,7 +95,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// When the settings are invalid; the error names the field.
     pub fn recorded(config: P::Config, settings: Settings, sink: S) -> Result<Self, SettingsError> {
         settings.validate_against::<P>(&config)?;
-        Ok(Self { backend: Backend::Erased(machine::recorded(Config::new::<P>(config), settings)), sink })
+        Ok(Self { backend: Backend::Erased(assembly::recorded(Config::new::<P>(config), settings)), sink })
     }
 
     /// Like [`Simulation::recorded`], with the same trace, but on the engine of [`Simulation::monomorphized`].
@@ -110,7 +107,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
             return Self::recorded(config, settings, sink);
         }
         settings.validate_against::<P>(&config)?;
-        Ok(Self { backend: Backend::Monomorphized(machine::monomorphized::<P, Tracing>(config, settings)), sink })
+        Ok(Self { backend: Backend::Monomorphized(assembly::monomorphized::<P, Tracing>(config, settings)), sink })
     }
 
     /// Runs to the end.
@@ -155,7 +152,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
 
     /// Judges the run's evidence as a search would. Only a [checked](Simulation::checked) run counts its activity.
     #[must_use]
-    pub fn assess(&self) -> crate::search::Assessment {
+    pub fn assess(&self) -> crate::evidence::Assessment {
         self.backend.control().assess()
     }
 

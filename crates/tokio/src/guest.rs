@@ -10,7 +10,6 @@ use rumormill_kernel::net::address_of;
 use serde::Serialize;
 use tracing_core::{Dispatch, Field, Level, LevelFilter, Metadata, span};
 
-use crate::sys::{self, Request};
 use crate::{Cluster, hosted};
 
 /// The cluster, in a process that runs hosts.
@@ -30,11 +29,31 @@ pub(crate) enum Service<'a> {
     Done,
     /// These two never return.
     Fail(&'a str),
-    Violate(&'a str),
+    Violate {
+        location: &'a str,
+        why: &'a str,
+    },
+}
+
+/// How the code of a host reaches the simulator.
+pub(crate) struct Link {
+    /// Whether the calling thread belongs to a host.
+    pub is_host: fn() -> bool,
+    pub ask: fn(Service<'_>) -> i64,
+    pub next_call: fn() -> String,
+}
+
+/// Replaces the link of a supervised host.
+pub(crate) static LINK: OnceLock<Link> = OnceLock::new();
+
+fn link() -> Option<&'static Link> {
+    const SUPERVISED: Link = Link { is_host: hosted::is_host, ask: hosted::ask, next_call: hosted::next_order };
+    let link = LINK.get().unwrap_or(&SUPERVISED);
+    (link.is_host)().then_some(link)
 }
 
 pub(crate) fn ask(service: Service<'_>) -> i64 {
-    if hosted::is_host() { hosted::ask(service) } else { sys::request(Request::Service(service)).unwrap_or(0) }
+    link().map_or(0, |link| (link.ask)(service))
 }
 
 /// The main thread of the host with this index.
@@ -51,17 +70,8 @@ pub(crate) fn fail(error: &dyn std::error::Error) {
 
 /// Waits for the text of a client's next call.
 pub(crate) fn next_call() -> String {
-    if hosted::is_host() {
-        return hosted::next_order();
-    }
-    let mut text = Vec::new();
-    loop {
-        let (capacity, length) = (text.len(), ask(Service::NextCall(&mut text)) as usize);
-        text.resize(length, 0);
-        if (1..=capacity).contains(&length) {
-            return String::from_utf8_lossy(&text).into();
-        }
-    }
+    let link = link().expect("only a host takes calls");
+    (link.next_call)()
 }
 
 pub(crate) fn resolve(name: &str, is_v6: bool) -> Option<IpAddr> {
@@ -79,7 +89,7 @@ pub(crate) fn resolve(name: &str, is_v6: bool) -> Option<IpAddr> {
 /// # Panics
 /// When the state has no JSON form.
 pub fn publish(state: &impl Serialize) {
-    if hosted::is_host() || sys::is_guest() {
+    if link().is_some() {
         let json = serde_json::to_string(state).unwrap_or_else(|error| panic!("cannot publish the state: {error}"));
         ask(Service::Publish(&json));
     }
@@ -99,12 +109,15 @@ pub(crate) fn install_hooks() {
     let previous = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         let location = panic.location().map(ToString::to_string).unwrap_or_default();
+        // The supervisor reads this as it does the report of any runtime, so it must keep the wording of Rust's own.
         ask(Service::Fail(&format!("panicked at {location}: {}", panic.payload_as_str().unwrap_or("no message"))));
         previous(panic);
     }));
     _ = rumormill_assert::SIMULATOR.set(|event| {
         1 == match event {
-            Event::Violated(text) => ask(Service::Violate(&text.to_string())),
+            Event::Violated(location, message) => {
+                ask(Service::Violate { location, why: &format!("always! failed at {location}: {message}") })
+            }
             Event::Reached(name) => ask(Service::Reach(name)),
             Event::FaultPoint(name) => ask(Service::FaultPoint(name)),
         }

@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::ffi::CStr;
 use std::io::{BufRead, BufReader, Read, Write};
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, OnceLock};
 
 use rumormill_kernel::linux::HOME;
-use rumormill_programs::supervised::{Code, Request, SwitchPoint};
+use rumormill_supervisor::{Code, Request, SwitchPoint};
 
+use crate::effect::Effect;
 use crate::guest::{self, CLUSTER, Service};
-use crate::machines::Effect;
 use crate::sys::{self, HOST_MARK, Orders, Start};
 use crate::{Cluster, Setup, switch_points};
 
@@ -99,8 +100,8 @@ pub(crate) fn ask(service: Service<'_>) -> i64 {
         Service::Note(text) => sys::write_request(Request::Note, text),
         Service::FaultPoint(name) => sys::write_request(Request::FaultPoint, name),
         Service::Fail(why) => sys::write_request(Request::Fail, why),
-        Service::Violate(why) => {
-            report(Effect::Violate(why.into()));
+        Service::Violate { location, why } => {
+            report(Effect::Violate { location: location.into(), why: why.into() });
             sys::write_request(Request::Fail, why)
         }
         Service::Reach(name) => report(Effect::Reach(name.into())),

@@ -29,28 +29,31 @@ compile_error!(
 );
 
 mod cluster;
+mod effect;
 mod guest;
 mod hosted;
-mod machines;
+mod legacy;
 mod peer;
 mod progress;
-mod runs;
+mod replay;
 mod runtime;
 mod search;
 mod switch_points;
-#[allow(unsafe_code, reason = "switching stacks and trapping system calls have no safe form")]
+#[allow(unsafe_code, reason = "replacing `main` and making raw system calls have no safe form")]
 mod sys;
 
 pub use cluster::{Cluster, Published};
 pub use guest::{choose, publish};
+#[allow(deprecated)]
+pub use legacy::{check, run};
 pub use peer::Host;
+pub use replay::replay;
 pub use rumormill_assert::{always, fault_point, sometimes};
 pub use rumormill_check::workload;
 pub use rumormill_core::plan;
 pub use rumormill_core::property::Gap;
 pub use rumormill_sim::testing::{Failure, Summary};
-#[allow(deprecated)]
-pub use search::{check, explore, explore_seed, replay, run};
+pub use search::{explore, explore_seed};
 pub use tracing_core::LevelFilter;
 
 /// The result of a host's or a client's code. An error fails the run.

@@ -1,37 +1,36 @@
 //! A host as the simulator sees it: a peer that forwards its inputs to the process that runs it.
 
+use std::convert::identity;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use rumormill_assert::Site;
+use rumormill_core::behaviour::Behaviour;
 use rumormill_core::coverage::Coverage;
+use rumormill_core::facts::{Citations, Complaint, Symptom};
 use rumormill_core::property::Property;
 use rumormill_core::trace::{CLIENT, GAVE_UP};
 use rumormill_core::{Context, Init, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng};
-use rumormill_kernel::driver::{Driver, Input};
 use rumormill_kernel::net::Packet;
-use rumormill_programs::supervised::{self, Reaction, Stimulus, Supervised, Timer};
-use rumormill_sim::lock_step::wire::REFUSED;
+use rumormill_supervisor::{Reaction, Stimulus, Supervised, Timer};
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
 use crate::cluster::{Layout, Role};
-use crate::machines::{Activation, Cause, Effect};
-use crate::runs::Run;
+use crate::effect::Effect;
 
 /// A simulated host, as the protocol type of a [`Cluster`](crate::Cluster)'s properties.
 pub struct Host {
-    number: u32,
-    supervised: Supervised,
-    /// These serve a host that shares its process.
-    rng: Rng,
-    driver: Driver,
+    pub(crate) number: u32,
+    /// `None` only during an activation.
+    process: Option<Box<dyn Process>>,
     is_stopping: bool,
     pub(crate) published: Option<Value>,
     /// Whether the last activation has published.
     pub(crate) has_published: bool,
-    error: Option<String>,
-    violation: Option<String>,
+    error: Option<Complaint>,
+    violation: Option<Complaint>,
 }
 
 /// The configuration of one run.
@@ -42,10 +41,45 @@ pub struct Config {
     pub(crate) has_published: Arc<AtomicBool>,
 }
 
-/// Where the hosts of a run are.
-pub(crate) enum Processes {
-    Own(Box<supervised::Config>),
-    Shared(Run),
+/// Returns the process for one life of the host with this number.
+pub(crate) type Processes = Box<dyn Fn(u32, Rng) -> Box<dyn Process> + Send + Sync>;
+
+/// Runs the code of a host, and [applies](Host::apply) its effects.
+pub(crate) trait Process: Send + Sync {
+    fn activate(&mut self, host: &mut Host, cx: &mut Context<'_, Host>, stimulus: Stimulus);
+}
+
+struct OwnProcess {
+    config: Arc<rumormill_supervisor::Config>,
+    supervised: Supervised,
+}
+
+pub(crate) fn own_processes(config: rumormill_supervisor::Config) -> Processes {
+    let config = Arc::new(config);
+    Box::new(move |number, rng| {
+        Box::new(OwnProcess { config: Arc::clone(&config), supervised: Supervised::new(number, rng) })
+    })
+}
+
+impl Process for OwnProcess {
+    fn activate(&mut self, host: &mut Host, cx: &mut Context<'_, Host>, stimulus: Stimulus) {
+        if matches!(stimulus, Stimulus::Start(_)) {
+            host.announce_role(cx);
+        }
+        let Reaction { reports, has_ended, .. } = self.supervised.react(cx, &self.config, stimulus, identity, identity);
+        let mut has_returned = false;
+        for effect in reports.iter().filter_map(|report| serde_json::from_str(report).ok()) {
+            has_returned |= matches!(effect, Effect::Done);
+            host.apply(cx, effect);
+        }
+        host.error = self.supervised.complaint().filter(|_| host.violation.is_none());
+        if has_ended && !host.is_stopping {
+            cx.done();
+        } else if has_returned && host.is_stopping {
+            // A real process would exit with its `main`.
+            self.activate(host, cx, Stimulus::Timer(Timer::StopTimeout));
+        }
+    }
 }
 
 fn sites() -> impl Iterator<Item = &'static Site> {
@@ -59,63 +93,27 @@ impl Host {
 
     fn activate(&mut self, cx: &mut Context<'_, Self>, stimulus: Stimulus) {
         self.has_published = false;
-        match &cx.config.processes {
-            Processes::Own(config) => self.activate_own(cx, config, stimulus),
-            Processes::Shared(run) => self.activate_shared(cx, run, stimulus),
+        if let Some(mut process) = self.process.take() {
+            process.activate(self, cx, stimulus);
+            self.process = Some(process);
         }
     }
 
-    fn activate_own(&mut self, cx: &mut Context<'_, Self>, config: &supervised::Config, stimulus: Stimulus) {
-        let Reaction { reports, error, has_ended } = self.supervised.react(cx, config, stimulus, |it| it, |it| it);
-        let mut has_returned = false;
-        for effect in reports.iter().filter_map(|report| serde_json::from_str(report).ok()) {
-            has_returned |= matches!(effect, Effect::Done);
-            self.apply(cx, effect);
-        }
-        self.error = error.filter(|_| self.violation.is_none());
-        if has_ended && !self.is_stopping {
-            cx.done();
-        } else if has_returned && self.is_stopping {
-            // A real process would exit with its `main`.
-            self.activate_own(cx, config, Stimulus::Timer(Timer::StopTimeout));
-        }
-    }
-
-    fn activate_shared(&mut self, cx: &mut Context<'_, Self>, run: &Run, stimulus: Stimulus) {
-        let timer = if let Stimulus::Timer(Timer::Kernel(time)) = stimulus { Some(time) } else { None };
-        let cause = match stimulus {
-            Stimulus::Start(name) => {
-                cx.show_name(name);
-                self.announce_role(cx);
-                let mut rng = self.rng.clone();
-                Cause::Boot(self.driver.boot(cx, rng.next_u64(), rng))
-            }
-            Stimulus::Order(call) => Cause::Call(call),
-            Stimulus::Packet(from, packet) => Cause::Input(Input::Packet(from.0 as u32, packet)),
-            Stimulus::Timer(_) => Cause::Input(Input::Time),
-            Stimulus::Stop => Cause::Input(Input::Kill),
-        };
-        let activation = Activation { host: self.number, clocks: self.driver.clocks(cx, timer), cause };
-        for effect in run.activate(activation, &mut |point| cx.fault_point(point)) {
-            self.apply(cx, effect);
-        }
-    }
-
-    fn announce_role(&self, cx: &mut Context<'_, Self>) {
+    pub(crate) fn announce_role(&self, cx: &mut Context<'_, Self>) {
         let (name, role) = self.identity(cx.config);
         if *role != Role::Script {
             cx.done();
         }
-        if *role == Role::Caller && cx.situation().file_system.is_some() {
+        if *role == Role::Caller && cx.situation().has(Behaviour::StatusNotes) {
             cx.publish(CLIENT, 0, format_args!("{name}"));
         }
     }
 
-    fn apply(&mut self, cx: &mut Context<'_, Self>, effect: Effect) {
+    pub(crate) fn apply(&mut self, cx: &mut Context<'_, Self>, effect: Effect) {
         let (name, _) = self.identity(cx.config);
         match effect {
-            Effect::Kernel(effects) => self.driver.apply(cx, effects, |packet| packet, Timer::Kernel),
-            Effect::LongestStep(_) => {}
+            // These are for the `Process` that has made them.
+            Effect::Kernel(_) | Effect::LongestStep(_) => {}
             Effect::Note(text) => cx.note(text),
             Effect::Reach(name) => sites().find(|site| site.name == name).into_iter().for_each(|it| cx.reach(it.name)),
             Effect::Publish(json) => {
@@ -125,12 +123,15 @@ impl Host {
             Effect::Complete(id, reply) => cx.complete(id, &reply),
             Effect::GiveUp(id, why) => cx.publish(GAVE_UP, id, format_args!("the outcome of #{id} is unknown: {why}")),
             Effect::Done => cx.done(),
-            Effect::Violate(why) => self.violation = Some(format!("{name}: {why}")),
-            Effect::Fail(why) => {
-                cx.note(&why);
-                self.error = self.violation.is_none().then(|| format!("{name} {why}"));
+            Effect::Violate { location, why } => {
+                let symptom = Symptom::Panic { location, cited: Citations::parse(&why) };
+                self.violation = Some(Complaint::Failed(symptom, format!("{name}: {why}")));
             }
-            Effect::Refuse(why) => std::panic::resume_unwind(Box::new(format!("{REFUSED}{name} {why}"))),
+            Effect::Fail(symptom, why) => {
+                cx.note(&why);
+                self.error = self.violation.is_none().then(|| Complaint::Failed(symptom, format!("{name} {why}")));
+            }
+            Effect::Refuse(why) => Complaint::invalid(format!("{name} {why}")).raise(),
         }
     }
 }
@@ -143,9 +144,6 @@ impl Protocol for Host {
     type Indication = Never;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        if matches!(cx.config.processes, Processes::Own(_)) {
-            self.announce_role(cx);
-        }
         self.activate(cx, Stimulus::Start(self.identity(cx.config).0.clone()));
     }
 
@@ -161,10 +159,10 @@ impl Protocol for Host {
         self.activate(cx, Stimulus::Order(text));
     }
 
-    /// Ends the process while the machine is still up. In release 0.1.2, a host went down without a word.
+    /// Ends the process while the machine is still up.
     fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
         self.is_stopping = true;
-        if cx.situation().file_system.is_some() {
+        if cx.situation().has(Behaviour::OrderlyStops) {
             self.activate(cx, Stimulus::Stop);
         }
     }
@@ -176,10 +174,16 @@ impl Launch for Host {
         Err(ParameterError::Range { name: "peers".into(), why })
     }
 
-    fn init(_: &Config, Init { seat, rng, .. }: Init) -> Self {
-        let (number, supervised) = (seat.peerid, Supervised::new(seat.peerid, rng.clone()));
-        let (driver, is_stopping, published, has_published, error, violation) = Default::default();
-        Self { number, supervised, rng, driver, is_stopping, published, has_published, error, violation }
+    fn init(config: &Config, Init { seat, rng, .. }: Init) -> Self {
+        Self {
+            number: seat.peerid,
+            process: Some((config.processes)(seat.peerid, rng)),
+            is_stopping: false,
+            published: None,
+            has_published: false,
+            error: None,
+            violation: None,
+        }
     }
 
     fn request_with(config: &Config, text: &str) -> Option<String> {
@@ -192,10 +196,10 @@ impl Launch for Host {
 
     fn properties() -> Vec<Property<Self>> {
         let about = "no host panics, returns an error, aborts or loops endlessly";
-        let mut properties = vec![Property::<Self>::never_each("no_error", about, |host| host.state.error.clone())];
+        let mut properties = vec![Property::<Self>::reported("no_error", about, |host| host.error.clone())];
         if sites().any(|site| site.can_fail) {
             let about = "the condition of each always! holds";
-            properties.push(Property::<Self>::never_each("assertions", about, |host| host.state.violation.clone()));
+            properties.push(Property::<Self>::reported("assertions", about, |host| host.violation.clone()));
         }
         properties
     }

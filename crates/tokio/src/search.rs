@@ -1,20 +1,20 @@
 //! The functions that a test calls.
 
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use rumormill_core::coverage::Coverage;
 use rumormill_core::property::{Gap, Property};
 use rumormill_core::{Launch, ParameterError, Parameters, Value};
-use rumormill_programs::supervised::Programs;
-use rumormill_sim::search::{Case, Search, Subject};
+use rumormill_sim::search::{Search, Subject};
 use rumormill_sim::testing::{Failure, Summary, replay_with};
 use rumormill_sim::{Report, Settings};
+use rumormill_supervisor::Deployment;
 
-use crate::peer::{Config, Processes};
+use crate::peer::{Config, Processes, own_processes};
 use crate::progress::Reporter;
-use crate::runs::{Run, Runs};
 use crate::{Cluster, Host, Setup, hosted};
 
 /// The coverage item that shows whether the properties of published states had anything to check.
@@ -23,9 +23,6 @@ const PUBLISHES: &str = "a host publishes its state";
 const NOTHING_PUBLISHED: &str =
     "no host has called publish, so Cluster::always and Cluster::eventually checked nothing";
 
-const SHARES_GLOBALS: &str = "the hosts share their globals, and a crash does not reset them, so this verdict can be wrong; \
-                              call rumormill_tokio::explore instead of check";
-
 const IDLE: &str = "the hosts only started: no packet, timer or call followed. Add Cluster::client or Cluster::clients.\n\
                     If that is intended, say so: cluster.allow.push(Gap::Idle).";
 
@@ -33,15 +30,15 @@ const NO_SYMBOLS: &str =
     "the executable is stripped, so threads switch only at system calls; set strip = false in its profile";
 
 /// The parameter by which a saved failure says that its hosts had processes of their own.
-const ISOLATE: &str = "isolate";
+pub(crate) const ISOLATE: &str = "isolate";
 
-/// Searches a cluster's seeds for a failure. A failure is shrunk, explained, and saved for the lab and for [`replay`].
+/// Searches a cluster's seeds for a failure. A failure is shrunk, explained, and saved for the lab and for [`replay`](crate::replay).
 /// Each start of each host is a new process. A long search prints its progress.
 ///
 /// # Errors
 /// When a run fails, is nondeterministic or uses something that is not simulated, or when the runs exercise too little.
 pub fn explore(setup: Setup) -> Result<Summary, Failure> {
-    Test::new(setup, Mode::Isolated).search()
+    Test::isolated(setup).search()
 }
 
 /// Runs one seed as [`explore`] does, and returns its report, which has its digest.
@@ -49,82 +46,69 @@ pub fn explore(setup: Setup) -> Result<Summary, Failure> {
 /// # Errors
 /// When the run fails, or its clients have too little success for a verdict. It is explained, but not shrunk.
 pub fn explore_seed(seed: u64, setup: Setup) -> Result<Report, Failure> {
-    Test::new(setup, Mode::Isolated).run(seed)
-}
-
-/// Replays a failure that [`explore`] has saved, or one of [`check`] with the globals shared again. Under `cargo test`,
-/// paths are relative to the crate's folder.
-///
-/// # Errors
-/// When the run still fails, or the file is not a failure of this cluster.
-pub fn replay(file: impl AsRef<Path>, setup: Setup) -> Result<Report, Failure> {
-    let file = file.as_ref();
-    let is_shared = Case::read(file).is_ok_and(|case| case.settings().parameters.flag(ISOLATE) != Ok(true));
-    let test = Test::new(setup, if is_shared { Mode::Shared } else { Mode::Isolated });
-    let result = replay_with(file, test.cluster.properties(), |properties| test.subject(properties));
-    let report = result.map_err(Test::in_own_terms)?;
-    test.require_published().map(|()| report).map_err(|reason| Failure::Replay { file: file.into(), reason })
-}
-
-/// Like [`explore`], but all hosts of a run are in one process, and [`Cluster::host`] has a current-thread runtime.
-///
-/// # Errors
-/// Those of [`explore`].
-#[deprecated(note = "hosts share their globals, which gives wrong verdicts; use `explore`")]
-pub fn check(setup: Setup) -> Result<Summary, Failure> {
-    Test::new(setup, Mode::Shared).search()
-}
-
-/// Runs one seed as [`check`] does.
-///
-/// # Errors
-/// Those of [`explore_seed`].
-#[deprecated(note = "hosts share their globals, which gives wrong verdicts; use `explore_seed`")]
-pub fn run(seed: u64, setup: Setup) -> Result<Report, Failure> {
-    Test::new(setup, Mode::Shared).run(seed)
-}
-
-enum Mode {
-    Isolated,
-    Shared,
+    Test::isolated(setup).run(seed)
 }
 
 /// What starts the processes of a test's runs.
-enum Starter {
-    Supervisors(Arc<Programs>),
-    Zygote(Arc<Runs>),
+pub(crate) trait Starter: Sync {
+    /// Whether each start of each host is a new process.
+    fn isolates(&self) -> bool;
+    fn subject(&self, test: &Test, properties: Vec<Property<Host>>) -> Subject;
+    /// Returns what a user should know about a pass.
+    fn warnings(&self) -> Vec<String>;
 }
 
-struct Test {
-    cluster: Cluster,
-    starter: Starter,
-    has_published: Arc<AtomicBool>,
+impl Starter for Arc<Deployment> {
+    fn isolates(&self) -> bool {
+        true
+    }
+
+    fn subject(&self, Test { cluster, has_published, .. }: &Test, properties: Vec<Property<Host>>) -> Subject {
+        let names: Vec<String> = cluster.hosts.iter().map(|host| host.name.clone()).collect();
+        let deployment = Arc::clone(self);
+        let has_disk_errors = cluster.disk_errors;
+        let cold = move || deployment.config_of(&names, has_disk_errors);
+        let warm = cold.clone();
+        subject(cluster, properties, has_published, move || Ok(own_processes(warm()?.reusing())))
+            .audited_by::<Host>(configure(cluster, has_published, move || cold().map(own_processes)))
+            .with_cost_of_processes()
+            .with_races()
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let no_symbols = hosted::switch_points().is_none().then(|| NO_SYMBOLS.into());
+        no_symbols.into_iter().chain(self.snapshot_obstacles()).collect()
+    }
+}
+
+pub(crate) struct Test {
+    pub cluster: Cluster,
+    pub starter: Box<dyn Starter>,
+    pub has_published: Arc<AtomicBool>,
 }
 
 impl Test {
-    fn new(setup: Setup, mode: Mode) -> Self {
+    pub fn isolated(setup: Setup) -> Self {
         let cluster = Cluster::of(setup);
-        let starter = match mode {
-            Mode::Isolated => Starter::Supervisors(Programs::hosting(hosted::code(&cluster, setup)).into()),
-            Mode::Shared => {
-                let is_plain = cluster.hosts.iter().all(|it| it.arguments.is_empty() && it.variables.is_empty());
-                assert!(is_plain, "Cluster::args and Cluster::env need a process for each host; call explore");
-                let runs = Runs::start(setup, cluster.loop_timeout);
-                Starter::Zygote(runs.unwrap_or_else(|error| panic!("cannot start /proc/self/exe: {error}")))
-            }
-        };
-        Self { cluster, starter, has_published: Arc::default() }
+        let deployment = Arc::new(Deployment::hosting(hosted::code(&cluster, setup)));
+        Self { cluster, starter: Box::new(deployment), has_published: Arc::default() }
+    }
+
+    pub fn replay(&self, file: &Path) -> Result<Report, Failure> {
+        let result = replay_with(file, self.cluster.properties(), |properties| self.subject(properties));
+        let report = result.map_err(Self::in_own_terms)?;
+        self.require_published().map(|()| report).map_err(|reason| Failure::Replay { file: file.into(), reason })
     }
 
     fn settings(&self, seed: u64) -> Settings {
         let mut settings = self.cluster.settings(seed);
-        if matches!(self.starter, Starter::Supervisors(_)) {
+        if self.starter.isolates() {
             settings.parameters.0.insert(ISOLATE.into(), Value::Flag(true));
         }
         settings
     }
 
-    fn search(&self) -> Result<Summary, Failure> {
+    pub fn search(&self) -> Result<Summary, Failure> {
         let cluster = &self.cluster;
         let (reporter, is_cancelled) = (Reporter::new(&cluster.seeds), AtomicBool::new(false));
         let search = Search::of(self.subject(cluster.properties()), cluster.seeds.clone(), |seed| self.settings(seed));
@@ -139,25 +123,18 @@ impl Test {
         if summary.never_reached().contains(&PUBLISHES) {
             return Err(Failure::Seed { seed: *cluster.seeds.start(), reason: NOTHING_PUBLISHED.into() });
         }
-        summary.warnings = self.warnings();
+        summary.warnings = self.starter.warnings();
         Ok(summary)
     }
 
     fn without_last_client(&self, settings: &Settings) -> Vec<Settings> {
         let mut smaller = Settings { peers: settings.peers - 1, ..settings.clone() };
         smaller.parameters.0.remove("peers");
-        let is_possible =
-            matches!(self.starter, Starter::Supervisors(_)) && self.cluster.layout().allows(smaller.peers);
+        let is_possible = self.starter.isolates() && self.cluster.layout().allows(smaller.peers);
         is_possible.then_some(smaller).into_iter().collect()
     }
 
-    fn warnings(&self) -> Vec<String> {
-        let Starter::Supervisors(programs) = &self.starter else { return vec![SHARES_GLOBALS.into()] };
-        let no_symbols = hosted::switch_points().is_none().then(|| NO_SYMBOLS.into());
-        no_symbols.into_iter().chain(programs.snapshot_obstacles()).collect()
-    }
-
-    fn run(&self, seed: u64) -> Result<Report, Failure> {
+    pub fn run(&self, seed: u64) -> Result<Report, Failure> {
         let result = self.subject(self.cluster.properties()).run_and_assess(&self.settings(seed));
         let result = result.and_then(|assessed| self.require_published().map(|()| assessed));
         let (report, assessment) = result.map_err(|reason| Failure::Seed { seed, reason })?;
@@ -171,29 +148,7 @@ impl Test {
     }
 
     fn subject(&self, properties: Vec<Property<Host>>) -> Subject {
-        let cluster = &self.cluster;
-        match &self.starter {
-            Starter::Supervisors(programs) => {
-                let names: Vec<String> = cluster.hosts.iter().map(|host| host.name.clone()).collect();
-                let (programs, has_disk_errors) = (Arc::clone(programs), cluster.disk_errors);
-                let cold = move || programs.config_of(&names, has_disk_errors);
-                let warm = cold.clone();
-                let warm = move || warm().map(|it| Processes::Own(it.reusing().into()));
-                let subject = subject(cluster, properties, &self.has_published, warm);
-                subject
-                    .audited_by::<Host>(configure(cluster, &self.has_published, move || {
-                        cold().map(|it| Processes::Own(it.into()))
-                    }))
-                    .with_cost_of_processes()
-                    .with_races()
-            }
-            Starter::Zygote(runs) => {
-                let [runs, for_jobs] = [runs, runs].map(Arc::clone);
-                let processes = move || Ok(Processes::Shared(Run::Elsewhere(Arc::clone(&runs), Mutex::new(None))));
-                let subject = subject(cluster, properties, &self.has_published, processes);
-                subject.isolated_by(move |request, is_over| for_jobs.run_job(request, is_over))
-            }
-        }
+        self.starter.subject(self, properties)
     }
 
     /// Gives advice that a test can follow.

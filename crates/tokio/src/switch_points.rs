@@ -10,7 +10,7 @@ use std::sync::Arc;
 use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind};
 use object::read::elf::ElfFile64;
 use object::{Object, ObjectSection, ObjectSymbol, SymbolKind};
-use rumormill_programs::supervised::SwitchPoint;
+use rumormill_supervisor::SwitchPoint;
 
 /// The modules whose functions synchronize.
 const SYNCHRONIZING: &[&str] = &[

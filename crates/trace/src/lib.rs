@@ -61,6 +61,9 @@ pub use query::{
 pub use recorder::{RecordError, Recorder};
 pub use report::{Explanation, report};
 pub use run::{Damage, OpenError, Run};
-pub use run_file::{Build, Machine, Messages, Mode, Parent, RunFile, State, Target, Violation};
+pub use run_file::{Build, Messages, Mode, Parent, Platform, RunFile, State, Target, Violation};
 pub use segment::ReadError;
 pub use summary::{Activity, FaultLine, MessageCount, Slow, Summary, TargetCount};
+
+/// Deprecated: the former name of [`Platform`].
+pub type Machine = Platform;

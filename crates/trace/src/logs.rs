@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use rumormill_core::Instant;
 use rumormill_core::explanation::Names;
-use rumormill_core::property::{REFUSED, label};
+use rumormill_core::facts::{ClientCall, Refusal};
+use rumormill_core::property::label;
 use rumormill_core::trace::{Event, EventId, Kind, LABEL, OUTPUT, READY};
 use serde::Serialize;
 
@@ -105,9 +106,9 @@ impl Logs {
             (Kind::Note, OUTPUT) => self.append(event),
             (Kind::Note, READY) if event.value == 0 && !text.is_empty() => _ = self.unready.insert(peer, text.clone()),
             (Kind::Note, READY) => _ = self.unready.remove(&peer),
-            (Kind::Crashed, _) if text.starts_with(REFUSED) => self.notes.push(text[REFUSED.len()..].into()),
-            (Kind::Violated, _) if text.starts_with(REFUSED) => {}
-            (Kind::Fault, name) if SETTINGS.contains(&name) || is_call(event) => {}
+            (Kind::Crashed, _) if let Some(refusal) = Refusal::parse(text) => self.notes.push(refusal.why().into()),
+            (Kind::Violated, _) if Refusal::parse(text).is_some() => {}
+            (Kind::Fault, name) if SETTINGS.contains(&name) || ClientCall::in_event(event).is_some() => {}
             (Kind::Fault, name) => {
                 self.latest_fault = Some(event.time);
                 self.push(event, LineKind::Fault, if text.is_empty() { name } else { text });
@@ -153,9 +154,4 @@ impl Logs {
         }
         pieces.for_each(|line| self.push(event, LineKind::Output, line));
     }
-}
-
-/// Whether a fault is a client's call, whose request begins with its number, as in `#7`.
-fn is_call(event: &Event) -> bool {
-    event.name == "request" && event.text.split_once(": ").is_some_and(|(_, request)| request.starts_with('#'))
 }

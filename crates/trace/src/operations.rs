@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use rumormill_core::Instant;
-use rumormill_core::plan::words::REQUEST;
+use rumormill_core::facts::ClientCall;
 use rumormill_core::trace::{COMPLETED, Event, EventId, Kind};
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 use serde_json::Value;
@@ -75,7 +75,7 @@ impl Operations {
     pub fn id_of(event: &Event) -> Option<u64> {
         match event.kind {
             Kind::Note => [INVOKED, RETURNED, FAILED, COMPLETED].contains(&&*event.name).then_some(event.value),
-            Kind::Fault => call(&event.text).map(|(_, id, _)| id),
+            Kind::Fault => ClientCall::in_event(event).map(|(call, _)| call.id),
             _ => None,
         }
     }
@@ -83,7 +83,8 @@ impl Operations {
     /// Processes the next event. Events that neither invoke nor complete an operation are ignored.
     pub fn add(&mut self, event: &Event) {
         let Some(id) = Self::id_of(event) else { return };
-        if let Some((peer, _, text)) = call(&event.text).filter(|_| event.kind == Kind::Fault) {
+        if let Some((ClientCall { operation: text, .. }, peer)) = ClientCall::in_event(event) {
+            let peer = peer.map_or(0, u64::from);
             self.invoke(event, (peer, id), format_json(text), None, event.id);
         } else if event.name == INVOKED {
             let (text, key) = event.text.split_once('\t').unwrap_or((&event.text, ""));
@@ -139,14 +140,6 @@ impl Operations {
     }
 }
 
-/// Parses the peer, id and operation of a client's call from the text of a request.
-fn call(text: &str) -> Option<(u64, u64, &str)> {
-    let (peers, request) = text.split_once(REQUEST)?;
-    let (id, operation) = request.strip_prefix('#')?.split_once(' ')?;
-    let peer = peers.strip_prefix("peer ").and_then(|rest| rest.split(' ').next()?.parse().ok());
-    Some((peer.unwrap_or(0), id.parse().ok()?, operation))
-}
-
 /// Formats the JSON of a call or a reply in a short form, such as `write 7`.
 fn format_json(json: &str) -> String {
     let plain = |value: &Value| value.as_str().map_or_else(|| value.to_string(), String::from);
@@ -173,6 +166,8 @@ fn shorten(text: String) -> String {
 
 #[cfg(test)]
 mod tests {
+    use rumormill_core::plan::words::REQUEST;
+
     use rumormill_core::PeerId;
 
     use super::*;

@@ -16,7 +16,7 @@ use crate::lock::Lock;
 use crate::report::{Aggregates, page};
 use crate::retention::Retention;
 use crate::segment::{EVENTS_MAX, TEXT_BYTES_MAX, file_name, write_segment};
-use crate::{Build, Machine, Mode, Run, RunFile, State, name};
+use crate::{Build, Mode, Platform, Run, RunFile, State, name};
 
 /// Maximum time that a segment stays open after its first event. Bounds the delay until readers see an event.
 const AGE_MAX: Duration = Duration::from_secs(1);
@@ -108,7 +108,7 @@ impl Recorder {
             started,
             state: State::Running,
             build: Build::this(),
-            host: Machine::this(),
+            host: Platform::this(),
             ..file
         };
         Self::begin(&folder, file, waits).inspect_err(|_| {

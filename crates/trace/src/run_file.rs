@@ -54,7 +54,7 @@ pub struct RunFile {
     /// The build that executed the run.
     pub build: Build,
     /// The machine that executed the run.
-    pub host: Machine,
+    pub host: Platform,
     /// The start time, as RFC 3339 in UTC.
     pub started: String,
     /// The state of the recording.
@@ -181,7 +181,7 @@ impl Default for RunFile {
             stop: "targets-met".into(),
             source: String::new(),
             build: Build::default(),
-            host: Machine::default(),
+            host: Platform::default(),
             started: String::new(),
             state: State::Running,
             outcome: None,
@@ -299,7 +299,7 @@ impl Build {
 /// The machine that executed a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Machine {
+pub struct Platform {
     /// Operating system, for example `linux`.
     pub os: String,
     /// Processor architecture, for example `x86_64`.
@@ -308,7 +308,7 @@ pub struct Machine {
     pub cpus: u32,
 }
 
-impl Machine {
+impl Platform {
     /// Describes this machine.
     #[must_use]
     pub fn this() -> Self {

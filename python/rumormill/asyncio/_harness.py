@@ -1,4 +1,4 @@
-"""What a host's process can ask of the simulator. crates/programs/src/supervised/harness.rs describes the requests."""
+"""What a host's process can ask of the simulator. crates/supervisor/src/machine/harness.rs describes the requests."""
 
 from __future__ import annotations
 

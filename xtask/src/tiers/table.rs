@@ -75,6 +75,7 @@ pub const CI: &[&str] = &[
     "rumormill-runtime-tests::trace",
     "rumormill-service",
     "rumormill-sim",
+    "rumormill-supervisor",
     "rumormill-table",
     "rumormill-trace",
     // The search on known bugs, and the decoders on damaged input.

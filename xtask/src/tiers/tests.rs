@@ -50,8 +50,10 @@ fn a_pattern_without_a_test_is_an_error() {
 #[test]
 fn a_system_has_its_tests_of_all_tiers() {
     let suites = Suite::all().unwrap();
-    for folder in fs::read_dir(root().join("systems")).unwrap() {
-        System::named(folder.unwrap().file_name().to_str().unwrap(), &suites).unwrap();
+    for folder in
+        fs::read_dir(root().join("systems")).unwrap().map(Result::unwrap).filter(|entry| entry.path().is_dir())
+    {
+        System::named(folder.file_name().to_str().unwrap(), &suites).unwrap();
     }
     let store = Selection::System(System::named("store", &suites).unwrap());
     assert!(store.needs("rumormill-store-protocol") && store.needs("rumormill-store-tests::scenarios"));

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use rumormill_core::facts::Complaint;
 use rumormill_core::property::{self, UNDECIDED};
 use serde::Serialize;
 
@@ -66,8 +67,15 @@ impl Verdict {
     /// # Errors
     /// When the verdict is violated or undecided.
     pub fn naming(self, id_in_trace: impl Fn(OperationId) -> Option<u64>) -> Result<(), String> {
-        let Self::Violated(Witness { pattern, text, operations }) = self else {
-            return property::CheckResult::verdict(self);
+        Ok(self.citing(id_in_trace)?)
+    }
+
+    /// Like [`Verdict::naming`], with the cited operations as values.
+    pub(crate) fn citing(self, id_in_trace: impl Fn(OperationId) -> Option<u64>) -> Result<(), Complaint> {
+        let Witness { pattern, text, operations } = match self {
+            Self::Holds { .. } => return Ok(()),
+            Self::Undecided { why } => return Err(Complaint::Undecided(why)),
+            Self::Violated(witness) => witness,
         };
         let name = |id: OperationId| id_in_trace(id).map(|id| format!("#{id}"));
         let rename = |id: &str| {
@@ -76,9 +84,9 @@ impl Verdict {
         };
         let text = replace_numbers(&text, "operation ", rename);
         let text = replace_numbers(&text, "\" (", |id| Some(format!("\" ({}", rename(id)?)));
-        let names: Vec<String> = operations.into_iter().filter_map(name).collect();
+        let names: Vec<String> = operations.iter().copied().filter_map(name).collect();
         let list = if names.is_empty() { String::new() } else { format!(" (operations {})", names.join(", ")) };
-        Err(format!("{pattern}: {text}{list}"))
+        Err(Complaint::anomaly(operations.into_iter().filter_map(id_in_trace), format!("{pattern}: {text}{list}")))
     }
 
     /// Creates a violation whose witness is these operations.

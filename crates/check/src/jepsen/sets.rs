@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Analysis, BadInput, Datum, Entry, Model, Outcome};
+use crate::jepsen::ELEMENTS_LOST;
 
 struct Element<'a> {
     add: &'a Entry<'a>,
@@ -81,7 +82,7 @@ pub(super) fn check(model: Model, entries: &[Entry<'_>], analysis: &mut Analysis
     if let Some((value, witness)) = lost.first() {
         let (count, all) = (lost.len(), elements.len());
         analysis.report("lost", *witness, || format!("a final read lacks {}", value.brief()));
-        analysis.note(format!("{count} of {all} elements are lost"));
+        analysis.note(format!("{count} of {all} {ELEMENTS_LOST}"));
     } else if finals.is_empty() {
         let why = "no final read succeeded; end the history with a read that begins after the last addition";
         analysis.undecided = Some(why.into());

@@ -4,8 +4,8 @@
 
 use std::borrow::Cow;
 
-use rumormill_core::plan::words::REQUEST;
-use rumormill_core::property::{Evidence, Monitor, Property, REFUSED, UNDECIDED};
+use rumormill_core::facts::{ClientCall, Complaint};
+use rumormill_core::property::{Evidence, Monitor, Property};
 use rumormill_core::trace::{COMPLETED, Event, Kind};
 use rumormill_core::view::INVOKED;
 use rumormill_core::{Protocol, Rng};
@@ -127,7 +127,7 @@ impl Checker {
             _ => ("add", unique),
         };
         let f = [self.prefix.as_deref().unwrap_or_default(), f].concat();
-        format!("#{id} {}", serde_json::json!({ "f": f, "value": value }))
+        ClientCall { id, operation: serde_json::json!({ "f": f, "value": value }) }.to_string()
     }
 
     /// Returns a property that checks the client history, named `linearizable` or `valid_history` to suit the model.
@@ -219,10 +219,7 @@ impl History {
                 None
             }
             (Kind::Note, INVOKED) => Some((event.value as i64, &*event.text)),
-            (Kind::Fault, _) => event.text.split_once(REQUEST).and_then(|(_, call)| {
-                let (id, call) = call.strip_prefix('#')?.split_once(' ')?;
-                Some((id.parse().ok()?, call))
-            }),
+            (Kind::Fault, _) => ClientCall::in_event(event).map(|(call, _)| (call.id as i64, call.operation)),
             _ => None,
         };
         if let Some((id, Ok(Invocation { f, value }))) = call.map(|(id, call)| (id, serde_json::from_str(call))) {
@@ -239,14 +236,26 @@ impl Analysis {
     /// # Errors
     /// When there is an anomaly, or the checker has exceeded its limit. A history that only lacks reads passes.
     pub fn verdict(&self, history: &History, is_set: bool) -> Result<(), String> {
+        Ok(self.conclusion(history, is_set)?)
+    }
+
+    /// Like [`Analysis::verdict`], with the facts as values.
+    ///
+    /// # Errors
+    /// When there is an anomaly, or the checker has exceeded its limit.
+    pub fn conclusion(&self, history: &History, is_set: bool) -> Result<(), Complaint> {
         if let Some(anomaly) = self.anomalies.first() {
             let operations = anomaly.operations.iter().map(|&index| &history.operations[index]);
             let label = |it: &Operation| if is_set && it.is_read() { it.f.clone() } else { it.label() };
-            let calls: Vec<String> = operations.map(|it| format!("#{} {}", it.id, label(it))).collect();
-            return Err(format!("{}: {}: {}", anomaly.name, anomaly.text, calls.join(", ")));
+            let calls = Vec::from_iter(
+                operations.map(|operation| ClientCall { id: operation.id, operation: label(operation) }),
+            );
+            let list = Vec::from_iter(calls.iter().map(ToString::to_string)).join(", ");
+            let text = format!("{}: {}: {list}", anomaly.name, anomaly.text);
+            return Err(Complaint::anomaly(calls.iter().map(|call| call.id), text));
         }
         let why = self.undecided.as_ref().filter(|_| self.is_over_limit);
-        why.map_or(Ok(()), |why| Err(format!("{UNDECIDED}{}", why.trim_end_matches(RAISE_LIMIT))))
+        why.map_or(Ok(()), |why| Err(Complaint::Undecided(why.trim_end_matches(RAISE_LIMIT).into())))
     }
 }
 
@@ -288,15 +297,19 @@ impl Monitor for Recorder {
     }
 
     fn end(&mut self) -> Result<(), String> {
+        Ok(self.conclude()?)
+    }
+
+    fn conclude(&mut self) -> Result<(), Complaint> {
         let unreadable = |error: BadInput| {
-            format!(
-                "{REFUSED}the checker cannot read a reply: {}. Reply as docs/workloads.md shows for this workload",
+            Complaint::invalid(format!(
+                "the checker cannot read a reply: {}. Reply as docs/workloads.md shows for this workload",
                 error.text
-            )
+            ))
         };
         let history = self.of_model();
         let analysis = self.checker.check(&history).map_err(unreadable)?;
-        let verdict = analysis.verdict(&history, matches!(self.checker.model, Model::Set | Model::SetFull));
+        let verdict = analysis.conclusion(&history, matches!(self.checker.model, Model::Set | Model::SetFull));
         self.is_decided = analysis.undecided.is_none();
         verdict
     }

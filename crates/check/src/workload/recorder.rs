@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rumormill_core::Instant;
-use rumormill_core::plan::words::REQUEST;
+use rumormill_core::facts::{ClientCall, Complaint};
 use rumormill_core::property::{Evidence, Monitor};
 use rumormill_core::trace::{COMPLETED, Event, Kind};
 
 use super::{Call, Record, Workload};
 use crate::history::{self, OperationId};
 
-type Check<W> = dyn Fn(&[Record<W>]) -> Result<(), String> + Send + Sync;
+type Check<W> = dyn Fn(&[Record<W>]) -> Result<(), Complaint> + Send + Sync;
 
 #[derive(Clone)]
 pub(super) struct Recorder<W: Workload> {
@@ -68,7 +68,7 @@ impl<W: Workload> Monitor for Recorder<W> {
         match event.kind {
             Kind::Note if event.name == COMPLETED => self.complete(event),
             Kind::Fault => {
-                let call = event.text.split_once(REQUEST).and_then(|(_, text)| Call::parse(text));
+                let call = ClientCall::in_event(event).and_then(|(call, _)| Call::decode(call));
                 call.map_or(Ok(()), |call| self.invoke(call, event.time))
             }
             _ => Ok(()),
@@ -76,6 +76,10 @@ impl<W: Workload> Monitor for Recorder<W> {
     }
 
     fn end(&mut self) -> Result<(), String> {
+        Ok(self.conclude()?)
+    }
+
+    fn conclude(&mut self) -> Result<(), Complaint> {
         (self.check)(&self.records.values().cloned().collect::<Vec<_>>())
     }
 

@@ -1,6 +1,7 @@
 //! Checks that calls succeed again after the last fault.
 
-use rumormill_core::plan::words::{REQUEST, span};
+use rumormill_core::facts::{ClientCall, Complaint};
+use rumormill_core::plan::words::span;
 use rumormill_core::property::{Evidence, Monitor, Property};
 use rumormill_core::trace::{COMPLETED, Event, GAVE_UP, Kind};
 use rumormill_core::{Duration, Instant, Protocol};
@@ -35,7 +36,7 @@ pub fn recovers_finally<P: Protocol>(within: Duration) -> Property<P> {
     Property::on_trace(RECOVERS, "calls succeed again once the faults have ended", monitor)
 }
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 struct Recovery {
     within: Duration,
     /// The times of the first and the last call since the last fault or success.
@@ -47,25 +48,27 @@ struct Recovery {
     is_waiting: bool,
     /// The text of the first unanswered call, and of the last reply since.
     call: String,
-    /// Who was asked, such as `peer 2`, if all unanswered calls had the same callee.
-    callee: Option<String>,
+    /// The peer that was asked, if all unanswered calls had the same callee.
+    callee: Option<u32>,
     refusal: Option<String>,
+    /// The id of that call, if a violation cites it.
+    cited: Option<u64>,
 }
 
 impl Recovery {
     fn new(within: Duration) -> Self {
-        let (unanswered, has_succeeded, is_waiting, call, callee, refusal) = Default::default();
-        Self { within, unanswered, has_succeeded, has_final_reads: false, is_waiting, call, callee, refusal }
+        Self { within, ..Self::default() }
     }
 
-    fn called(&mut self, time: Instant, callee: &str, text: &str) {
-        let callee = callee.strip_suffix(" is");
-        // A violation that names an id lets shrinking remove the other calls, which only final reads make up for.
-        let text = text.split_once(' ').filter(|_| !self.has_final_reads).map_or(text, |(_, operation)| operation);
+    fn called(&mut self, time: Instant, call: ClientCall<&str>, callee: Option<u32>) {
         if self.unanswered.is_none() {
-            (self.call, self.callee, self.refusal) = (quoted(text), callee.map(String::from), None);
+            // A violation that cites a call lets shrinking remove the other calls, which only final reads make up for.
+            self.cited = self.has_final_reads.then_some(call.id);
+            self.call = if self.has_final_reads { quoted(&call.to_string()) } else { quoted(call.operation) };
+            self.callee = callee;
+            self.refusal = None;
         }
-        self.callee.take_if(|known| Some(&**known) != callee);
+        self.callee.take_if(|known| Some(*known) != callee);
         self.unanswered.get_or_insert((time, time)).1 = time;
     }
 }
@@ -76,7 +79,7 @@ fn quoted(text: &str) -> String {
 
 impl Monitor for Recovery {
     fn event(&mut self, event: &Event) -> Result<(), String> {
-        let call = || event.text.split_once(REQUEST).filter(|(_, request)| request.starts_with('#'));
+        let call = || ClientCall::in_event(event);
         match (event.kind, &*event.name) {
             (Kind::Note, COMPLETED) if success_of(&event.text) == Some(true) => {
                 (self.unanswered, self.has_succeeded) = (None, true);
@@ -84,7 +87,7 @@ impl Monitor for Recovery {
             (Kind::Note, COMPLETED | GAVE_UP) => self.refusal = Some(quoted(&event.text)),
             (Kind::Fault, "wait") => {}
             (Kind::Fault, _) if self.is_waiting && call().is_some() => {}
-            (Kind::Fault, _) if let Some((callee, text)) = call() => self.called(event.time, callee, text),
+            (Kind::Fault, _) if let Some((call, callee)) = call() => self.called(event.time, call, callee),
             (Kind::Fault | Kind::Crashed | Kind::Restarted, name) => {
                 self.is_waiting &= name != "final_reads";
                 (self.unanswered, self.has_succeeded) = (None, false);
@@ -95,17 +98,22 @@ impl Monitor for Recovery {
     }
 
     fn end(&mut self) -> Result<(), String> {
+        Ok(self.conclude()?)
+    }
+
+    fn conclude(&mut self) -> Result<(), Complaint> {
         let Some((first, last)) = self.unanswered.filter(|&(first, last)| first + self.within <= last) else {
             return Ok(());
         };
         let [first, last] = [first, last].map(|instant| span(Duration::from_nanos(instant.as_nanos())));
         let reply = self.refusal.as_ref().map(|reply| format!(" (the last reply: {reply})")).unwrap_or_default();
-        let callee = self.callee.as_ref().map(|callee| format!(" at {callee}")).unwrap_or_default();
-        Err(format!(
+        let callee = self.callee.as_ref().map(|callee| format!(" at peer {callee}")).unwrap_or_default();
+        let text = format!(
             "the service never recovered, and left {} unanswered{reply}. The faults had ended, but no call succeeded\
              {callee} from {first} on, although the clients called until {last}",
             self.call
-        ))
+        );
+        Err(Complaint::anomaly(self.cited, text))
     }
 
     fn evidence(&self) -> Evidence {

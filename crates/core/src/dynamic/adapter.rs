@@ -7,6 +7,7 @@ use std::marker::PhantomData;
 use std::time::Duration;
 
 use super::{Config, Dynamic, Message, Request, Timer};
+use crate::facts::Payload;
 use crate::{
     Announced, Announcement, Context, Effects, Init, Launch, Link, Measure, Observation, ParameterError, Parameters,
     PeerId, Protocol, Rng, Wire, WireError,
@@ -136,6 +137,7 @@ pub trait AnyMessage<T: Threading> {
     fn duplicate(&self) -> Message<T>;
     fn kind(&self) -> &'static str;
     fn former_kind(&self) -> &'static str;
+    fn packet_payload(&self) -> Option<Payload>;
     fn community(&self) -> &'static str;
     fn mentions(&self, visit: &mut dyn FnMut(PeerId));
     fn may_be_lost(&self) -> bool;
@@ -275,6 +277,10 @@ impl<P: Launch + 'static, T: Erase<P>> AnyMessage<T> for TypedMessage<P> {
 
     fn former_kind(&self) -> &'static str {
         self.0.former_kind()
+    }
+
+    fn packet_payload(&self) -> Option<Payload> {
+        self.0.packet_payload()
     }
 
     fn community(&self) -> &'static str {

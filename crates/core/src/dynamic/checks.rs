@@ -14,6 +14,7 @@ pub fn property<P: Protocol + 'static>(property: &Property<P>) -> Property<Dynam
         |check: Arc<WorldCheck<P>>| Arc::new(move |world: &World<'_, Dynamic>| with_world(world, |world| check(world)));
     let rule = match property.rule.clone() {
         Rule::Each(check) => Rule::Each(Arc::new(move |peer: &Peer<'_, Dynamic>| check(&typed(peer)))),
+        Rule::Reported(complaint) => Rule::Reported(Arc::new(move |peer: &Peer<'_, Dynamic>| complaint(&typed(peer)))),
         Rule::Always(check) => Rule::Always(over_world(check)),
         Rule::Eventually(check) => Rule::Eventually(over_world(check)),
         Rule::Trace(monitor) => Rule::Trace(monitor),

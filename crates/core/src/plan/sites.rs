@@ -1,6 +1,6 @@
 //! Sites, which are the places in a program's work at which a fault can be aimed, and the faults that strike there.
 //!
-//! A site is known by its text, such as `before fsync /host/wal/#.log`, which is the same in every run.
+//! A plan names a [`Site`] by its text.
 
 use std::fmt;
 use std::time::Duration;
@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::words::span;
 use crate::coverage::hash;
+use crate::facts::{Site, SiteKind};
 use crate::rng::mix;
 
 /// What happens to a host at a site.
@@ -65,10 +66,10 @@ impl Strike {
             Self::FlipBit(_) | Self::Truncate(_) => kind == SiteKind::Open,
             _ => true,
         };
-        if SiteKind::of(site).is_some_and(fits) {
+        if Site::parse(site).is_some_and(|site| fits(site.kind())) {
             return Ok(());
         }
-        let starts: Vec<&str> = STARTS.iter().filter(|(_, kind)| fits(*kind)).map(|(start, _)| start.trim()).collect();
+        let starts = Vec::from_iter(Site::starts_of(fits));
         Err(format!("{:?} cannot strike at {site:?}; its site must start with: {}", self.name(), starts.join(", ")))
     }
 }
@@ -87,58 +88,11 @@ impl fmt::Display for Strike {
     }
 }
 
-/// What a program does at a site.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SiteKind {
-    /// It has begun a sync, which has yet to reach the disk.
-    BeforeSync,
-    /// A sync has ended.
-    AfterSync,
-    /// It has written to a file.
-    Write,
-    /// It has created, renamed, resized or removed one.
-    Metadata,
-    /// It has opened a file that it has written earlier.
-    Open,
-    /// It is about to send data to another host.
-    BeforeSend,
-    /// It has sent data to another host.
-    Send,
-    /// It has made any system call.
-    Call,
-    /// It enters a function.
-    Function,
-}
-
-const STARTS: [(&str, SiteKind); 13] = [
-    ("before fsync ", SiteKind::BeforeSync),
-    ("after fsync ", SiteKind::AfterSync),
-    ("after write ", SiteKind::Write),
-    ("after create ", SiteKind::Metadata),
-    ("after link ", SiteKind::Metadata),
-    ("after rename ", SiteKind::Metadata),
-    ("after resize ", SiteKind::Metadata),
-    ("after remove ", SiteKind::Metadata),
-    ("after open ", SiteKind::Open),
-    ("before send ", SiteKind::BeforeSend),
-    ("after send ", SiteKind::Send),
-    ("after the calls ", SiteKind::Call),
-    ("before the function ", SiteKind::Function),
-];
-
-impl SiteKind {
-    /// Returns the kind of the site with this text, if it is one.
-    #[must_use]
-    pub fn of(site: &str) -> Option<Self> {
-        STARTS.iter().find(|(start, _)| site.starts_with(start)).map(|(_, kind)| *kind)
-    }
-}
-
 /// The sites at which a host must ask whether a fault strikes. Asking takes time, but changes nothing in a run.
 ///
 /// The sites of each kind fall into 64 groups by their hashes, and each group has a bit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct SiteSet([u64; SiteKind::Function as usize + 1]);
+pub struct SiteSet([u64; SiteKind::COUNT]);
 
 impl SiteSet {
     /// Returns the set that has these groups of each of the kinds.
@@ -151,13 +105,13 @@ impl SiteSet {
 
     /// Returns the smallest set that has this site.
     #[must_use]
-    pub fn around(site: &str) -> Self {
-        Self::new(SiteKind::of(site).as_slice(), Self::group_of(site))
+    pub fn around(site: &Site) -> Self {
+        Self::new(&[site.kind()], Self::group_of(site))
     }
 
     /// Returns the bit of a site's group.
     #[must_use]
-    pub fn group_of(site: &str) -> u64 {
+    pub fn group_of(site: &Site) -> u64 {
         1 << (mix(hash(site)) % u64::from(u64::BITS))
     }
 
@@ -169,8 +123,8 @@ impl SiteSet {
 
     /// Whether it has this site.
     #[must_use]
-    pub fn contains(&self, site: &str) -> bool {
-        SiteKind::of(site).is_some_and(|kind| self.groups(kind) & Self::group_of(site) != 0)
+    pub fn contains(&self, site: &Site) -> bool {
+        self.groups(site.kind()) & Self::group_of(site) != 0
     }
 
     /// Returns the sites of both sets.

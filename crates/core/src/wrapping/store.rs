@@ -171,9 +171,9 @@ mod tests {
 
     type Store = DurableStore<u64, u64>;
 
-    struct Host(Store);
+    struct Owner(Store);
 
-    impl Protocol for Host {
+    impl Protocol for Owner {
         type Config = ();
         type Message = Never;
         type Timer = Never;
@@ -187,13 +187,13 @@ mod tests {
         fn on_message(&mut self, _: &mut Context<'_, Self>, _: PeerId, _: Never) {}
     }
 
-    fn peer_with(disk: Disks) -> TestPeer<Host> {
-        let peer = TestPeer::new(Host(Store::default()), (), PeerId(1), &[]);
+    fn peer_with(disk: Disks) -> TestPeer<Owner> {
+        let peer = TestPeer::new(Owner(Store::default()), (), PeerId(1), &[]);
         peer.host.disk.replace(disk);
         peer
     }
 
-    fn restarted(disk: &Disks) -> TestPeer<Host> {
+    fn restarted(disk: &Disks) -> TestPeer<Owner> {
         let mut peer = peer_with(disk.clone());
         assert_eq!(peer.start(), []);
         peer

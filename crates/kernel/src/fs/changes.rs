@@ -2,16 +2,31 @@
 
 use std::ops::Range;
 
+use rumormill_core::behaviour::Behaviour;
+use rumormill_core::facts::FileChange;
+
 use super::image::Change;
 use super::journal::Event;
 use super::{Attributes, Entry, FileSystem, Inode, Node};
 
 impl FileSystem {
-    fn change(&mut self, change: Change, text: String) {
+    fn change(&mut self, change: Change, fact: FileChange) {
         for node in change.nodes().chain([change.subject()]) {
             self.copy_up(node);
         }
+        let text = self.announce(fact);
         self.record(Event::Change(change, text.clone(), self.now), &text);
+    }
+
+    /// Keeps a change for the site that follows its system call, and returns its description in the journal.
+    fn announce(&mut self, fact: FileChange) -> String {
+        let text = fact.to_string();
+        if let Some(changes) = &mut self.watched_changes
+            && !self.is_unrecorded
+        {
+            changes.push(fact);
+        }
+        text
     }
 
     /// Creates a node under a name that is free.
@@ -19,7 +34,7 @@ impl FileSystem {
         self.copy_up(entry.0);
         inode.is_volatile = self.inode(entry.0).is_volatile;
         let node = self.home_of(entry.0).last_node + 1;
-        let text = format!("create {}", self.describe(&entry));
+        let text = self.announce(FileChange::Create { path: self.describe(&entry) });
         let change = Change::Entries { node, is_directory: inode.is_directory(), removed: None, added: Some(entry) };
         let naming = Event::Change(change, text.clone(), self.now);
         self.record(Event::Create(node, inode.into(), Some(naming.into())), &text);
@@ -29,20 +44,20 @@ impl FileSystem {
     /// Creates a node that is in no directory. Its entry only describes it.
     pub(crate) fn add_unnamed(&mut self, inode: Inode) -> Node {
         let node = self.home_of(inode.parent()).last_node + 1;
-        let text = format!("create {}", self.describe(&inode.entry));
+        let text = self.announce(FileChange::Create { path: self.describe(&inode.entry) });
         self.record(Event::Create(node, inode.into(), None), &text);
         node
     }
 
     pub(crate) fn add_link(&mut self, node: Node, entry: Entry) {
-        let text = format!("link {} as {}", self.name(node), self.describe(&entry));
-        self.change(Change::Entries { node, is_directory: false, removed: None, added: Some(entry) }, text);
+        let fact = FileChange::Link { from: self.name(node), to: self.describe(&entry) };
+        self.change(Change::Entries { node, is_directory: false, removed: None, added: Some(entry) }, fact);
     }
 
     pub(crate) fn remove_entry(&mut self, node: Node, entry: Entry) {
-        let text = format!("remove {}", self.describe(&entry));
+        let fact = FileChange::Remove { path: self.describe(&entry) };
         let is_directory = self.inode(node).is_directory();
-        self.change(Change::Entries { node, is_directory, removed: Some(entry), added: None }, text);
+        self.change(Change::Entries { node, is_directory, removed: Some(entry), added: None }, fact);
     }
 
     /// Renames a node. `replaced` is the one that has the new name so far.
@@ -50,9 +65,9 @@ impl FileSystem {
         if let Some(replaced) = replaced {
             self.copy_up(replaced);
         }
-        let text = format!("rename {} to {}", self.describe(&from), self.describe(&to));
+        let fact = FileChange::Rename { from: self.describe(&from), to: self.describe(&to) };
         let is_directory = self.inode(node).is_directory();
-        self.change(Change::Entries { node, is_directory, removed: Some(from), added: Some(to) }, text);
+        self.change(Change::Entries { node, is_directory, removed: Some(from), added: Some(to) }, fact);
     }
 
     /// Frees a node that nothing has open, if it has no name either.
@@ -67,30 +82,32 @@ impl FileSystem {
         let mut attributes = self.inode(node).attributes.clone();
         attributes.changed = self.now.into();
         change(&mut attributes);
-        self.change(Change::Attributes(node, attributes.into()), format!("set the {what} of {}", self.name(node)));
+        let fact = FileChange::SetAttribute { path: self.name(node), attribute: what.into() };
+        self.change(Change::Attributes(node, attributes.into()), fact);
     }
 
     /// Writes to a file.
     pub fn write(&mut self, file: Node, offset: u64, data: &[u8]) {
-        let text = format!("write {} bytes at {offset} of {}", data.len(), self.name(file));
-        self.change(Change::Write(file, offset as usize, data.into()), text);
+        let fact = FileChange::Write { path: self.name(file), offset: offset as usize, bytes: data.len() };
+        self.change(Change::Write(file, offset as usize, data.into()), fact);
     }
 
     /// Sets the size of a file.
     pub fn truncate(&mut self, file: Node, length: u64) {
         if self.contents(file).is_ok_and(|contents| contents.size() as u64 != length) {
-            self.change(Change::Resize(file, length as usize), format!("resize {} to {length} bytes", self.name(file)));
+            let bytes = length as usize;
+            self.change(Change::Resize(file, bytes), FileChange::Resize { path: self.name(file), bytes });
         }
     }
 
     pub(crate) fn allocate(&mut self, file: Node, range: Range<usize>) {
-        let text = format!("allocate {} bytes at {} of {}", range.len(), range.start, self.name(file));
-        self.change(Change::Allocate(file, range), text);
+        let fact = FileChange::Allocate { path: self.name(file), offset: range.start, bytes: range.len() };
+        self.change(Change::Allocate(file, range), fact);
     }
 
     pub(crate) fn punch(&mut self, file: Node, range: Range<usize>) {
-        let text = format!("punch a hole of {} bytes at {} of {}", range.len(), range.start, self.name(file));
-        self.change(Change::Punch(file, range), text);
+        let fact = FileChange::Punch { path: self.name(file), offset: range.start, bytes: range.len() };
+        self.change(Change::Punch(file, range), fact);
     }
 
     /// Whether a node has a change, or a name, that is not yet durable.
@@ -113,7 +130,9 @@ impl FileSystem {
     /// Ends an `fsync` that began at this position. fsync(2) promises nothing for what other threads have written since.
     pub(crate) fn end_sync(&mut self, node: Node, began: u64) {
         let newer = || self.disk.unsynced().iter().rev().take_while(|it| it.position > began);
-        if self.is_of_0_1_2() || !newer().any(|it| it.change.nodes().any(|changed| changed == node)) {
+        if !self.behaviours().has(Behaviour::PartialSyncs)
+            || !newer().any(|it| it.change.nodes().any(|changed| changed == node))
+        {
             return self.sync(Some(node));
         }
         self.record(Event::OvertakenSync(node, newer().count()), &format!("fsync {}", self.name(node)));
@@ -121,7 +140,7 @@ impl FileSystem {
 
     /// Syncs a range, and leaves the rest of the file as it is.
     pub(crate) fn sync_range(&mut self, file: Node, range: Range<usize>) {
-        if self.is_of_0_1_2() {
+        if !self.behaviours().has(Behaviour::PartialSyncs) {
             return self.sync(Some(file));
         }
         self.record(Event::SyncRange(file, range), &format!("sync a write of {}", self.name(file)));

@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use rumormill_core::behaviour::Behaviours;
 use rumormill_core::plan::FileSystemModel;
 use serde::{Deserialize, Serialize};
 
 use super::contents::pages_of;
-use super::image::{Change, Image};
+use super::image::{Change, InodeTable};
 use super::{FileTime, Node, power_cut};
 
 /// Beyond this much, the older half of the unsynced changes is written back, as with Linux's `vm.dirty_bytes`.
@@ -36,7 +37,7 @@ pub(super) struct Unsynced {
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Disk {
-    pub durable: Image,
+    pub durable: InodeTable,
     unsynced: Vec<Unsynced>,
     pub dirty_bytes: u64,
     /// Whether some data is readable but will never be durable: it is volatile, or its `fsync` has failed.
@@ -44,7 +45,7 @@ pub(super) struct Disk {
 }
 
 impl Disk {
-    pub fn new(durable: Image) -> Self {
+    pub fn new(durable: InodeTable) -> Self {
         Self { durable, unsynced: Vec::new(), dirty_bytes: 0, has_doomed_data: false }
     }
 
@@ -57,7 +58,7 @@ impl Disk {
         self.unsynced.is_empty() && !self.has_doomed_data
     }
 
-    pub fn add(&mut self, change: Unsynced, current: &Image) {
+    pub fn add(&mut self, change: Unsynced, current: &InodeTable) {
         self.dirty_bytes += CHANGE_BYTES + change.bytes;
         self.unsynced.push(change);
         if self.dirty_bytes > DIRTY_BYTES_MAX {
@@ -73,7 +74,7 @@ impl Disk {
     }
 
     /// Frees the nodes to which no power cut can give a name again.
-    pub fn collect_garbage(&mut self, current: &Image) {
+    pub fn collect_garbage(&mut self, current: &InodeTable) {
         let mut changing = BTreeSet::new();
         changing.extend(self.unsynced.iter().map(|it| it.change.subject()));
         self.durable.free_unlinked(|node| changing.contains(&node) || current.get(node).is_some());
@@ -87,7 +88,7 @@ impl Disk {
         taken
     }
 
-    fn sync_changes(&mut self, current: &Image, is_synced: impl FnMut(&Unsynced) -> bool) {
+    fn sync_changes(&mut self, current: &InodeTable, is_synced: impl FnMut(&Unsynced) -> bool) {
         for Unsynced { change, time, .. } in self.take(is_synced) {
             self.durable.apply(&change, time);
             if let Change::Write(file, offset, data) = change
@@ -99,7 +100,7 @@ impl Disk {
     }
 
     /// Syncs one node, or all, apart from the `newer` latest changes. A rename is atomic, so it brings the other directory along.
-    pub fn sync_node(&mut self, node: Option<Node>, mut newer: usize, current: &Image) {
+    pub fn sync_node(&mut self, node: Option<Node>, mut newer: usize, current: &InodeTable) {
         let mut nodes = BTreeSet::new();
         nodes.extend(node);
         self.sync_changes(current, |Unsynced { change, .. }| {
@@ -116,7 +117,12 @@ impl Disk {
     }
 
     /// Syncs some changes with what they build on: the earlier ones of their nodes, and the names of `named`.
-    pub fn sync_with_bases(&mut self, is_chosen: impl Fn(&Unsynced) -> bool, named: &BTreeSet<Node>, current: &Image) {
+    pub fn sync_with_bases(
+        &mut self,
+        is_chosen: impl Fn(&Unsynced) -> bool,
+        named: &BTreeSet<Node>,
+        current: &InodeTable,
+    ) {
         let mut nodes = BTreeSet::new();
         self.sync_changes(current, |it| {
             if is_chosen(it) {
@@ -138,7 +144,7 @@ impl Disk {
     }
 
     /// Syncs the writes that share a page with a range. After a change that moves blocks, it syncs the whole file.
-    pub fn sync_pages(&mut self, file: Node, range: &Range<usize>, current: &Image) {
+    pub fn sync_pages(&mut self, file: Node, range: &Range<usize>, current: &InodeTable) {
         let moves_blocks = |change: &Change| matches!(change, Change::Resize(..) | Change::Punch(..));
         if self.unsynced.iter().any(|it| it.change.subject() == file && moves_blocks(&it.change)) {
             return self.sync_node(Some(file), 0, current);
@@ -173,9 +179,9 @@ impl Disk {
         self.take(|it| matches!(it.change, Change::Write(file, ..) if file == node));
     }
 
-    pub fn cut_power(&mut self, model: Option<FileSystemModel>, seed: u64) -> Vec<String> {
+    pub fn cut_power(&mut self, model: FileSystemModel, behaviours: Behaviours, seed: u64) -> Vec<String> {
         let unsynced = self.take(|_| true);
         self.has_doomed_data = false;
-        power_cut::apply(&mut self.durable, &unsynced, model, seed)
+        power_cut::apply(&mut self.durable, &unsynced, model, behaviours, seed)
     }
 }

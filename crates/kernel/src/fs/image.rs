@@ -55,13 +55,13 @@ impl Change {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Image {
+pub(super) struct InodeTable {
     inodes: BTreeMap<Node, Inode>,
     /// The sum of what the contents have allocated.
     allocated_bytes: u64,
 }
 
-impl Image {
+impl InodeTable {
     pub fn new(owner: Owner) -> Self {
         let mut image = Self { inodes: BTreeMap::new(), allocated_bytes: 0 };
         image.insert(ROOT, Inode { links: 1, ..Inode::plain(true, owner, 0) });

@@ -2,12 +2,13 @@
 
 use std::ops::Range;
 
+use rumormill_core::facts::JournalKey;
 use rumormill_core::plan::FileSystemModel;
 use rumormill_core::{Context, Protocol};
 use serde::{Deserialize, Serialize};
 
 use super::durability::{Disk, Unsynced};
-use super::image::{Change, Image};
+use super::image::{Change, InodeTable};
 use super::{Contents, FileSystem, Inode, Node, Owner, volume_of};
 
 /// A checkpoint replaces the journal once that exceeds twice the live data by this much.
@@ -38,12 +39,7 @@ impl Record {
 
     /// Whether it makes all earlier records needless.
     pub(crate) fn is_checkpoint(&self) -> bool {
-        self.text() == CHECKPOINT
-    }
-
-    /// Returns its description.
-    pub(crate) fn text(&self) -> &str {
-        self.key.split_once(' ').map_or("", |(_, text)| text)
+        JournalKey::parse(self.key.as_bytes()).is_some_and(|key| key.description == CHECKPOINT)
     }
 }
 
@@ -91,7 +87,7 @@ impl Event {
 pub(super) struct Checkpoint {
     disk: Disk,
     /// What programs see, without the pages that are the same on the disk. `shared_pages` lists those.
-    current: Image,
+    current: InodeTable,
     shared_pages: Vec<(Node, Vec<usize>)>,
     position: u64,
     last_node: Node,
@@ -132,11 +128,7 @@ impl FileSystem {
         if self.is_unrecorded {
             return;
         }
-        let key = match self.position {
-            position @ ..10_000_000 => format!("{position:07} {text}"),
-            // A colon sorts after the digits.
-            position => format!(":{position:020} {text}"),
-        };
+        let key = JournalKey { position: self.position, description: text }.to_string();
         let mut value = postcard::to_stdvec(event).unwrap_or_default();
         value.shrink_to_fit();
         self.journal_bytes += RECORD_BYTES + value.len() as u64;
@@ -180,7 +172,7 @@ impl FileSystem {
     }
 
     /// Returns what programs see and what is durable, for a change that no power cut undoes.
-    pub(super) fn both_images(&mut self) -> [&mut Image; 2] {
+    pub(super) fn both_images(&mut self) -> [&mut InodeTable; 2] {
         [&mut self.current, &mut self.disk.durable]
     }
 
@@ -272,7 +264,7 @@ impl FileSystem {
     }
 
     fn lose_unsynced(&mut self, model: FileSystemModel, seed: u64) -> Vec<String> {
-        let losses = self.disk.cut_power((!self.is_of_0_1_2()).then_some(model), seed);
+        let losses = self.disk.cut_power(model, self.behaviours(), seed);
         self.current.clone_from(&self.disk.durable);
         losses
     }

@@ -8,11 +8,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_core::Rng;
+use rumormill_core::behaviour::{Behaviour, Behaviours};
 use rumormill_core::coverage::hash;
+use rumormill_core::facts::{Harm, LostChange};
 use rumormill_core::plan::FileSystemModel;
 
 use super::durability::Unsynced;
-use super::image::{Change, Image};
+use super::image::{Change, InodeTable};
 
 /// The unit that a disk writes atomically.
 const SECTOR: usize = 512;
@@ -34,15 +36,19 @@ enum Kept {
 }
 
 impl Kept {
-    /// The saved failures of release 0.1.2 need its three cases, and the numbers that `rng` has next.
-    fn draw(rng: &mut Rng, is_of_0_1_2: bool) -> Self {
+    /// Saved failures need the first three cases, and the numbers that `rng` has next.
+    fn draw(rng: &mut Rng, behaviours: Behaviours) -> Self {
         let kept = [Self::Nothing, Self::Prefix, Self::Reordered][rng.below(3) as usize];
         let metadata_chance = match kept {
             Self::Nothing => 0.2,
             Self::Prefix => 0.6,
             Self::Reordered | Self::Metadata => 0.0,
         };
-        if !is_of_0_1_2 && Rng::new(rng.clone().next_u64()).chance(metadata_chance) { Self::Metadata } else { kept }
+        if behaviours.has(Behaviour::MetadataOutlivesData) && Rng::new(rng.clone().next_u64()).chance(metadata_chance) {
+            Self::Metadata
+        } else {
+            kept
+        }
     }
 }
 
@@ -77,15 +83,22 @@ fn surviving_entries(
 
 /// Returns a seed whose cut loses all that it can.
 pub(super) fn harshest_seed() -> u64 {
-    (0..u64::MAX).find(|&seed| Kept::draw(&mut Rng::new(seed), false) == Kept::Nothing).unwrap_or_default()
+    (0..u64::MAX)
+        .find(|&seed| Kept::draw(&mut Rng::new(seed), Behaviours::OF_TODAY) == Kept::Nothing)
+        .unwrap_or_default()
 }
 
-/// Applies the surviving changes to `image`, and describes the others. Release 0.1.2 has no `model`.
-pub(super) fn apply(image: &mut Image, changes: &[Unsynced], model: Option<FileSystemModel>, seed: u64) -> Vec<String> {
+/// Applies the surviving changes to `image`, and describes the others.
+pub(super) fn apply(
+    image: &mut InodeTable,
+    changes: &[Unsynced],
+    model: FileSystemModel,
+    behaviours: Behaviours,
+    seed: u64,
+) -> Vec<String> {
     let mut rng = Rng::new(seed);
-    let mode = Kept::draw(&mut rng, model.is_none());
+    let mode = Kept::draw(&mut rng, behaviours);
     let prefix = rng.below(changes.len() as u64 + 1) as usize;
-    let model = model.unwrap_or(FileSystemModel::Strict);
     // Whether the change at `index` has reached a sector of a file or, without a sector, the file's length.
     let has_reached = |index: usize, file: u64, sector: Option<usize>| match mode {
         Kept::Nothing => false,
@@ -148,12 +161,14 @@ pub(super) fn apply(image: &mut Image, changes: &[Unsynced], model: Option<FileS
                 }
             }
         }
-        let verb = match (kept, has_grown) {
-            (true, _) => "tore",
-            (false, true) => "left zeros in place of",
-            (false, false) => "lost",
+        let harm = match (kept, has_grown) {
+            (true, _) => Harm::Torn,
+            (false, true) => Harm::Zeroed,
+            (false, false) => Harm::Lost,
         };
-        losses.extend((!kept || lost).then(|| format!("the power cut {verb}: {text}")));
+        if !kept || lost {
+            losses.push(LostChange { change: text, harm }.to_string());
+        }
     }
     for (file, (length, ..)) in lengths {
         image.update(file, |inode| inode.contents.resize(length));

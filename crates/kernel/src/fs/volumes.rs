@@ -9,7 +9,7 @@ use std::sync::Arc;
 use rumormill_core::plan::FileSystemModel;
 
 use super::durability::Unsynced;
-use super::image::{Change, Image};
+use super::image::{Change, InodeTable};
 use super::journal::Event;
 use super::mounts::split;
 use super::{FileSystem, LowerFile, Node, Owner, ROOT};
@@ -120,7 +120,7 @@ impl FileSystem {
         volume_of(node).and_then(|number| self.volumes.get(&number)).map_or(self, |replica| &replica.files)
     }
 
-    pub(super) fn image_of(&mut self, node: Node) -> &mut Image {
+    pub(super) fn image_of(&mut self, node: Node) -> &mut InodeTable {
         let replica = volume_of(node).and_then(|number| self.volumes.get_mut(&number));
         replica.map_or(&mut self.current, |replica| &mut replica.files.current)
     }

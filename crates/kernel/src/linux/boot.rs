@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rumormill_core::Rng;
+use rumormill_core::behaviour::{Behaviour, Behaviours};
 use rumormill_core::plan::Ending;
 
 use super::prelude::*;
@@ -36,7 +37,7 @@ pub struct InitialFile {
 
 /// The identity of a host, and its differences from others.
 #[derive(Clone)]
-pub struct Machine {
+pub struct MachineSpec {
     /// The host's number, from 1.
     pub number: u32,
     /// The number of hosts.
@@ -91,7 +92,7 @@ pub struct Remains {
     refusal: Option<&'static str>,
 }
 
-impl Machine {
+impl MachineSpec {
     pub(super) fn runs_programs(&self) -> bool {
         matches!(self.tenant, Tenant::Programs { .. })
     }
@@ -112,8 +113,8 @@ impl Machine {
         let Tenant::Programs { files, copies, .. } = &self.tenant else {
             return FileSystem::new(&[], self.owner(), model);
         };
-        // What a power cut tears depends on the numbers of nodes, so a run of release 0.1.2 gets no further ones.
-        let tmpfs = model.map(|_| ("/run/shm/".into(), String::new()));
+        let tmpfs =
+            Behaviours::of(model).has(Behaviour::SharedMemoryFolder).then(|| ("/run/shm/".into(), String::new()));
         let mut files = FileSystem::new(&[files, tmpfs.as_slice()].concat(), self.owner(), model);
         files.add_initial(copies.iter().map(|copy| (&*copy.path, &*copy.contents)));
         for copy in copies.iter() {
@@ -131,9 +132,14 @@ impl Machine {
 }
 
 impl Kernel {
+    /// Whether the run follows this rule.
+    pub fn has(&self, behaviour: Behaviour) -> bool {
+        self.files.behaviours().has(behaviour)
+    }
+
     /// Boots a kernel. `remains` are those of the host's previous one.
     #[must_use]
-    pub fn boot(machine: Machine, boot: Boot, remains: Remains) -> Self {
+    pub fn boot(machine: MachineSpec, boot: Boot, remains: Remains) -> Self {
         let mut files = machine.initial_files(&boot);
         files.load(&boot.journal);
         // If the simulator's disk has lost earlier records, or has been wiped, these are lost too.

@@ -2,9 +2,10 @@
 
 #![allow(clippy::missing_errors_doc, reason = "the errors are those of the corresponding system calls")]
 
-use rumormill_core::plan::Strike;
-
 use std::ops::Range;
+
+use rumormill_core::facts::Site;
+use rumormill_core::plan::Strike;
 
 use super::{Pid, Tid};
 use crate::Errno;
@@ -38,7 +39,12 @@ pub trait Guest {
     /// Returns whether a fault point fires.
     fn fault_point(&mut self, name: &str) -> bool;
 
-    /// Returns what strikes the host at a [watched](super::Kernel::watch_sites) site.
+    /// Returns what strikes at a watched site, to which a thread has come.
+    fn visit(&mut self, site: &Site) -> Option<Strike> {
+        self.visit_site(site.name())
+    }
+
+    /// Like [`Guest::visit`], for a guest that knows sites by their names.
     fn visit_site(&mut self, _site: &str) -> Option<Strike> {
         None
     }

@@ -4,11 +4,13 @@ mod jitter;
 mod readings;
 
 use rumormill_core::Rng;
+use rumormill_core::behaviour::Behaviour;
 use rumormill_core::rng::mix;
 
 use super::prelude::*;
 use super::wait::{State, Then, Unfinished, Wait};
 use super::{Call, Completion, Guest, Step, Stop, calls};
+
 pub use jitter::Jitter;
 
 /// The probabilities that a thread keeps running after a call. Each start draws one, since some races need many
@@ -167,7 +169,7 @@ impl Kernel {
             if self.scheduler.written_bytes >= BURST_BYTES {
                 return Ok(self.scheduler.written_bytes);
             }
-            let has_changed_file = self.files.position() != position && !self.files.is_of_0_1_2();
+            let has_changed_file = self.files.position() != position && self.has(Behaviour::FileChangesTakeTime);
             if has_changed_file
                 && self.threads.get(&tid).is_some_and(|it| it.can_run())
                 && self.scheduler.stands_still()
@@ -328,7 +330,7 @@ impl Context<'_> {
     }
 
     fn perform(&mut self, call: Call) -> Result<(), Stop> {
-        let records = self.kernel.files.journal.len();
+        self.watch_changes();
         let state = match calls::dispatch(self, call) {
             Ok(State::Ready(completion)) if !self.syncs.is_empty() => {
                 let deadline = Some(self.kernel.clocks.monotonic + self.kernel.scheduler.draw_sync_time());
@@ -360,7 +362,7 @@ impl Context<'_> {
         let has_result = self.kernel.threads.get(&self.tid).is_some_and(|thread| thread.unfinished.is_none());
         // Whether a reading of the clock is a call at all is left to chance.
         if has_result && !readings::READINGS.contains(&call.0) {
-            self.visit_sites_of(call, records);
+            self.visit_sites_of(call);
         }
         Ok(())
     }

@@ -2,7 +2,8 @@
 //!
 //! A visit without a strike changes nothing, so a run is the same whichever sites are watched.
 
-use rumormill_core::plan::{SiteKind, SiteSet, Strike, template_of};
+use rumormill_core::facts::{Deed, Site, SiteKind};
+use rumormill_core::plan::{SiteSet, Strike, template_of};
 use rumormill_core::time::nanos;
 
 use super::file::SyncJob;
@@ -44,18 +45,6 @@ impl Kernel {
     }
 }
 
-/// Turns the description of a change, such as `write 5 bytes at 0 of /host/7.log`, into a site.
-fn site_of_change(text: &str) -> Option<String> {
-    let (verb, rest) = text.split_once(' ')?;
-    let paths = match verb {
-        "write" => rest.split_once(" of ")?.1,
-        "resize" => rest.rsplit_once(" to ")?.0,
-        "create" | "link" | "rename" | "remove" => rest,
-        _ => return None,
-    };
-    Some(format!("after {verb} {}", template_of(paths)))
-}
-
 /// A port that the kernel has chosen would make each visit a site of its own, which a search takes for a rare one.
 fn site_port(port: u16) -> String {
     if EPHEMERAL_PORTS.contains(&port) { "#".into() } else { port.to_string() }
@@ -67,8 +56,8 @@ impl Context<'_> {
     }
 
     /// Carries out a strike that any site can have, and returns it.
-    fn visit(&mut self, site: &str) -> Option<Strike> {
-        let strike = self.kernel.watched.contains(site).then(|| self.guest.visit_site(site))??;
+    fn visit(&mut self, site: &Site) -> Option<Strike> {
+        let strike = self.kernel.watched.contains(site).then(|| self.guest.visit(site))??;
         self.suffer(strike);
         Some(strike)
     }
@@ -98,13 +87,17 @@ impl Context<'_> {
         self.kernel.scheduler.review_at(time);
     }
 
-    /// Visits the sites of a call that has its result. The journal had this many `records` before it.
-    pub(super) fn visit_sites_of(&mut self, call: Call, records: usize) {
-        if self.watches(SiteKind::Write) || self.watches(SiteKind::Metadata) {
-            let changes = self.kernel.files.journal.iter().skip(records);
-            if let Some(site) = changes.rev().find_map(|record| site_of_change(record.text())) {
-                self.visit(&site);
-            }
+    /// Prepares for the sites of a call that is about to begin.
+    pub(super) fn watch_changes(&mut self) {
+        let is_watched = self.watches(SiteKind::Write) || self.watches(SiteKind::Metadata);
+        self.kernel.files.watched_changes = is_watched.then(Vec::new);
+    }
+
+    /// Visits the sites of a call that has its result.
+    pub(super) fn visit_sites_of(&mut self, call: Call) {
+        let changes = self.kernel.files.watched_changes.take().unwrap_or_default();
+        if let Some(site) = changes.iter().rev().find_map(Site::after_change) {
+            self.visit(&site);
         }
         match &self.thread().state {
             State::Waiting(Wait { then: Then::Sync(jobs, _), .. }) => self.visit_sync_start(jobs[0].node()),
@@ -116,7 +109,7 @@ impl Context<'_> {
         let Pace { calls: [_, first, second], slow_until, delay_max, .. } = self.thread().pace;
         self.thread_mut().pace.calls = [first, second, call.name()];
         if self.watches(SiteKind::Call) && !first.is_empty() {
-            self.visit(&format!("after the calls {first}, {second}, {}", call.name()));
+            self.visit(&Site::after_calls([first, second, call.name()]));
         }
         if self.kernel.clocks.monotonic < slow_until {
             let delay = self.kernel.scheduler.rng.below(delay_max + 1);
@@ -128,7 +121,7 @@ impl Context<'_> {
         let is_on_disk = |node: &Node| !self.kernel.files.inode(*node).is_volatile;
         if let Some(node) = node.filter(|node| self.watches(SiteKind::BeforeSync) && is_on_disk(node))
             && self.kernel.is_sync_site(node)
-            && self.visit(&format!("before fsync {}", self.kernel.site_path(node))) == Some(Strike::Fail)
+            && self.visit(&Site::new(Deed::BeginSync, self.kernel.site_path(node))) == Some(Strike::Fail)
             && let State::Waiting(Wait { then: Then::Sync(jobs, _), .. }) = &mut self.thread_mut().state
         {
             jobs[0] = SyncJob::Failing(node);
@@ -137,7 +130,7 @@ impl Context<'_> {
 
     pub(super) fn visit_sync_end(&mut self, node: Option<Node>) {
         if let Some(node) = node.filter(|_| self.watches(SiteKind::AfterSync)) {
-            self.visit(&format!("after fsync {}", self.kernel.site_path(node)));
+            self.visit(&Site::new(Deed::EndSync, self.kernel.site_path(node)));
         }
     }
 
@@ -160,7 +153,7 @@ impl Context<'_> {
             && !has_begun
             && let Some(route) = self.route_of(socket)
             && let [_, first, second] = self.thread().pace.calls
-            && self.visit(&format!("before send {route}, after {first}, {second}")).is_some()
+            && self.visit(&Site::new(Deed::BeginSend, format_args!("{route}, after {first}, {second}"))).is_some()
         {
             let deadline = Some(self.kernel.clocks.monotonic);
             return Err(Error::Blocked(Wait { channels: Vec::new(), deadline, then: Then::Retry }));
@@ -172,7 +165,7 @@ impl Context<'_> {
         if self.watches(SiteKind::Send)
             && let Some(route) = self.route_of(socket)
         {
-            self.visit(&format!("after send {route}"));
+            self.visit(&Site::new(Deed::Send, route));
         }
     }
 
@@ -184,7 +177,7 @@ impl Context<'_> {
         let is_data = !inode.is_volatile && inode.origin.is_none() && self.kernel.files.modified(node) > 0;
         if is_data
             && inode.contents.size() > 0
-            && let Some(strike) = self.visit(&format!("after open {}", self.kernel.site_path(node)))
+            && let Some(strike) = self.visit(&Site::new(Deed::Open, self.kernel.site_path(node)))
         {
             _ = self.damage(node, strike);
         }

@@ -6,7 +6,7 @@ use libc::*;
 use rumormill_core::Rng;
 use rumormill_core::plan::Situation;
 
-use super::{Call, Completion, Guest, Kernel, Machine, NewThread, Pid, Remains, Step, Stop, Tenant, Tid};
+use super::{Call, Completion, Guest, Kernel, MachineSpec, NewThread, Pid, Remains, Step, Stop, Tenant, Tid};
 use crate::driver::{Boot, Clocks, Input};
 use crate::{Errno, SECOND};
 
@@ -59,12 +59,12 @@ impl Guest for Script {
 }
 
 #[derive(Clone)]
-struct Host {
+struct TestHost {
     kernel: Kernel,
     script: Script,
 }
 
-impl Host {
+impl TestHost {
     fn new() -> Self {
         let tenant = Tenant::Threads {
             main: NewThread { id: 1, exit_word: 0 },
@@ -72,7 +72,7 @@ impl Host {
             is_preemptive: true,
         };
         let machine =
-            Machine { number: 1, hosts: 1, name: "a".into(), disk_bytes: 1 << 20, has_disk_errors: false, tenant };
+            MachineSpec { number: 1, hosts: 1, name: "a".into(), disk_bytes: 1 << 20, has_disk_errors: false, tenant };
         let boot = Boot { journal: Vec::new(), situation: Situation::default(), power_cut_seed: 0, rng: Rng::new(1) };
         let mut script = Script { memory: vec![0; 1024], ..Script::default() };
         script.memory[PATH as usize] = b'f';
@@ -98,7 +98,7 @@ impl Host {
 
 #[test]
 fn a_clone_goes_on_independently_even_within_a_blocked_call() {
-    let mut one = Host::new();
+    let mut one = TestHost::new();
     one.call(SYS_pipe, &[DATA]);
     one.call(SYS_creat, &[PATH, 0o600]);
     assert_eq!(one.try_call(2, SYS_read, &[FD, DATA, 9]), Ok(None));
@@ -114,7 +114,7 @@ fn a_clone_goes_on_independently_even_within_a_blocked_call() {
 
 #[test]
 fn a_blocked_call_keeps_its_file_open() {
-    let mut host = Host::new();
+    let mut host = TestHost::new();
     host.call(SYS_pipe, &[DATA]);
     host.try_call(2, SYS_read, &[FD, DATA, 9]).unwrap();
     host.call(SYS_close, &[FD]);
@@ -123,7 +123,7 @@ fn a_blocked_call_keeps_its_file_open() {
 
 #[test]
 fn a_timeout_counts_from_the_first_try() {
-    let mut host = Host::new();
+    let mut host = TestHost::new();
     host.call(SYS_eventfd, &[0]);
     host.script.write(0, DATA, &FD.to_ne_bytes()).unwrap();
     host.try_call(2, SYS_poll, &[DATA, 1, 2000]).unwrap();
@@ -136,7 +136,7 @@ fn a_timeout_counts_from_the_first_try() {
 
 #[test]
 fn what_is_left_out_is_named_once() {
-    let mut host = Host::new();
+    let mut host = TestHost::new();
     let missing = -i64::from(ENOSYS);
     assert_eq!(
         [SYS_io_uring_setup, SYS_mlockall, SYS_io_uring_setup].map(|it| host.call(it, &[])),
@@ -172,7 +172,7 @@ fn random_calls_never_panic_and_the_end_of_their_process_frees_everything() {
     ];
     let words = [0, 0, 1, 2, PATH, DATA, FD, i64::MAX as u64, u64::MAX];
     for seed in 0..40 {
-        let (mut host, mut rng) = (Host::new(), Rng::new(seed));
+        let (mut host, mut rng) = (TestHost::new(), Rng::new(seed));
         host.call(SYS_open, &[PATH, (O_CREAT | O_RDWR) as u64, 0o600]);
         host.call(SYS_pipe2, &[DATA, O_NONBLOCK as u64]);
         host.call(SYS_socketpair, &[AF_UNIX as u64, 1 + seed % 2, 0, DATA]);

@@ -6,6 +6,7 @@ mod ip;
 use std::fmt::{self, Debug, Display};
 use std::net::IpAddr;
 
+use rumormill_core::facts::Payload;
 use rumormill_core::trace::{TCP_CONTROL, TCP_RETRANSMISSION};
 use rumormill_core::{Bytes, Wire};
 use serde::{Deserialize, Serialize};
@@ -107,6 +108,17 @@ impl Wire for Packet {
             Flag::Ack | Flag::Probe => TCP_CONTROL,
         }
     }
+
+    fn packet_payload(&self) -> Option<Payload> {
+        let (data, shown) = match &self.body {
+            Body::Segment(Segment { data, .. }) if data.is_empty() => return Some(Payload::Empty),
+            Body::Segment(segment) => (&segment.data, contents(segment).to_string()),
+            Body::Datagram { data, .. } | Body::MarkedDatagram { data, .. } => (data, format!("{self:?}")),
+            Body::PortUnreachable => return None,
+        };
+        let is_text = http_kind(data).is_some() || readable(data).is_some();
+        Some(if is_text { Payload::Text(shown) } else { Payload::Binary(shown) })
+    }
 }
 
 fn http_kind(data: &[u8]) -> Option<&'static str> {
@@ -125,21 +137,22 @@ impl Debug for Packet {
                 write!(f, "{} (UDP {from}→{to})", payload(data))
             }
             Body::PortUnreachable => write!(f, "UDP port {from} is unreachable"),
-            Body::Segment(Segment { flag, data, .. }) => {
-                match flag {
-                    Flag::Syn => f.write_str("connect"),
-                    Flag::SynAck => f.write_str("accept"),
-                    Flag::Probe => f.write_str("probe"),
-                    Flag::Reset => f.write_str("reset"),
-                    Flag::Ack if data.is_empty() => f.write_str("acknowledgement"),
-                    Flag::Fin if data.is_empty() => f.write_str("close"),
-                    Flag::Ack => payload(data).fmt(f),
-                    Flag::Fin => write!(f, "{}, then close", payload(data)),
-                }?;
-                write!(f, " (TCP {from}→{to})")
-            }
+            Body::Segment(segment) => write!(f, "{} (TCP {from}→{to})", contents(segment)),
         }
     }
+}
+
+fn contents(Segment { flag, data, .. }: &Segment) -> impl Display {
+    fmt::from_fn(move |f| match flag {
+        Flag::Syn => f.write_str("connect"),
+        Flag::SynAck => f.write_str("accept"),
+        Flag::Probe => f.write_str("probe"),
+        Flag::Reset => f.write_str("reset"),
+        Flag::Ack if data.is_empty() => f.write_str("acknowledgement"),
+        Flag::Fin if data.is_empty() => f.write_str("close"),
+        Flag::Ack => payload(data).fmt(f),
+        Flag::Fin => write!(f, "{}, then close", payload(data)),
+    })
 }
 
 /// Shows HTTP/1 as its first line and its body, and anything else as quoted text with escapes.
@@ -160,13 +173,18 @@ fn payload(data: &[u8]) -> impl Display {
 }
 
 fn quoted(data: &[u8], f: &mut fmt::Formatter<'_>) -> fmt::Result {
-    match str::from_utf8(data) {
-        Ok(text) if !text.contains(|letter: char| letter.is_control() && !letter.is_whitespace()) => {
+    match readable(data) {
+        Some(text) => {
             write!(f, "`{}`", text.escape_debug().to_string().replace("\\\"", "\""))
         }
         _ if data.len() <= SHOWN_MAX => write!(f, "b\"{}\"", data.escape_ascii()),
         _ => write!(f, "b\"{}\"… ({} bytes)", data[..SHOWN_MAX].escape_ascii(), data.len()),
     }
+}
+
+fn readable(data: &[u8]) -> Option<&str> {
+    let is_unprintable = |letter: char| letter.is_control() && !letter.is_whitespace();
+    str::from_utf8(data).ok().filter(|text| !text.contains(is_unprintable))
 }
 
 #[cfg(test)]

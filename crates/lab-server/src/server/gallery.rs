@@ -94,7 +94,7 @@ pub(super) async fn check(
     });
     Ok(Json(match checked.await? {
         Ok(resolved) => {
-            let warnings = warnings(&resolved);
+            let warnings = warnings(&resolved, &lab.workbench.registry);
             Checked { ok: true, totals: resolved.setup.totals, warnings, ..Checked::default() }
         }
         Err(problems) => {
@@ -104,7 +104,7 @@ pub(super) async fn check(
     }))
 }
 
-fn warnings(resolved: &Resolved) -> Vec<Warning> {
+fn warnings(resolved: &Resolved, registry: &Registry) -> Vec<Warning> {
     let peers = resolved.setup.peers;
     let grouped = (peers > PEERS_SHOWN_MAX).then(|| Warning {
         field: Some("peers"),
@@ -114,8 +114,8 @@ fn warnings(resolved: &Resolved) -> Vec<Warning> {
     });
     let notes = resolved.experiment.notes(&resolved.order.values);
     let printed = notes.printed.into_iter().map(|line| format!("printed: {line}"));
-    let notes = notes.warnings.into_iter().chain(printed).map(|message| Warning { field: None, message });
-    grouped.into_iter().chain(notes).collect()
+    let messages = notes.warnings.into_iter().chain(registry.warnings_of(&resolved.experiment)).chain(printed);
+    grouped.into_iter().chain(messages.map(|message| Warning { field: None, message })).collect()
 }
 
 /// Rejects file paths: a browser client may name only experiments in the gallery.

@@ -8,6 +8,9 @@
 //! Bounds: [`links::LINKS_MAX`] links, [`log::LINES_MAX`] events, [`names::NAMES_MAX`] names per table,
 //! [`gauges::GAUGES_MAX`] gauge values and [`relations::RELATED_LINKS_MAX`] overlay links. Runs with more than
 //! [`groups::PEERS_SHOWN_MAX`] peers are sent as groups.
+//!
+//! A page that looks at the past has its own player, which starts from the nearest checkpoint; checkpoints are copies
+//! of the view that share unchanged parts.
 
 mod apply;
 mod chunks;

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use futures_util::FutureExt as _;
+use rumormill_core::facts::Complaint;
 use rumormill_core::{Activation, Context, Instant, PeerId, Protocol, Rng, Signature};
 use tokio::net::UdpSocket;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -22,7 +23,6 @@ use crate::disk::{CACHE_BYTES, Disk};
 use crate::peer::activation::{Effect, EffectBuffer};
 use crate::peer::host::NodeHost;
 use crate::peer::open_disk;
-use crate::process::panic_message;
 use crate::{Identity, PeerKey};
 
 /// Maximum number of datagrams, or of application calls, that are handled between two disk commits.
@@ -145,7 +145,8 @@ impl<P: Protocol<Config: Send, Indication: Send> + Send + 'static> DatagramNode<
         let thread = move || {
             let result = runtime.block_on(AssertUnwindSafe(body()).catch_unwind());
             drop((runtime, folder));
-            let result = result.unwrap_or_else(|panic| Err(NodeError::Panicked(panic_message(&*panic).into())));
+            let result =
+                result.unwrap_or_else(|panic| Err(NodeError::Panicked(Complaint::of_unwinding(&*panic).into())));
             let _ = end.send(Some(result.map_err(Arc::new)));
         };
         std::thread::Builder::new().name("node".into()).spawn(thread).map_err(NodeError::Thread)?;

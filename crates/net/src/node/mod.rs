@@ -41,6 +41,7 @@ use std::sync::Arc;
 use std::thread;
 
 use futures_util::FutureExt as _;
+use rumormill_core::facts::Complaint;
 use rumormill_core::{Launch, Seat};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::task::{LocalSet, spawn_local};
@@ -51,11 +52,10 @@ use crate::disk::Disk;
 use crate::frame::{Hello, protocol_id};
 use crate::members::{Members, Trust};
 use crate::peer::{Command, Handle, Peer, PeerSetup, RequestChannel, World, open_disk};
-use crate::process::panic_message;
 use crate::{Identity, Loopback, PeerKey, PeerRecord};
+use folder::Folder;
 
 pub use admin::{Call, DiskReader};
-use folder::Folder;
 pub use handle::{Indications, MAX_INDICATIONS, MAX_REQUESTS, NodeHandle, RequestError, Stopped};
 pub use offline_access::OfflineDisk;
 pub use settings::{MAX_MEMBERS, Member, NodeError, NodeSettings};
@@ -197,7 +197,7 @@ async fn run_to_end<P: Launch + 'static>(
     let result = match AssertUnwindSafe(peer.run()).catch_unwind().await {
         Ok(result) => result.map_err(NodeError::from),
         // The protocol's state may be inconsistent, but it is never used again.
-        Err(panic) => Err(NodeError::Panicked(panic_message(&*panic).to_string())),
+        Err(panic) => Err(NodeError::Panicked(Complaint::of_unwinding(&*panic).to_string())),
     };
     links.shut_down().await;
     drop(folder);

@@ -18,7 +18,7 @@ use super::child::{Exit, Running};
 use super::control::{Notification, ProcessIncarnation, Router};
 use super::folder::PeersFolder;
 use super::lock;
-use super::machine::{Machine, RunSpec};
+use super::machine::{LocalPeers, RunSpec};
 use super::meter::{Meter, Sample};
 use crate::clock::monotonic_ns;
 use crate::cluster::{Channel, Receiver, Sender};
@@ -103,7 +103,7 @@ async fn serve(
     localize(&mut run.parameters);
     let (tell, notifications) = mpsc::channel(MAX_WAITING);
     let router = Router::new(tell, None).map_err(io::Error::other)?;
-    let mut machine = Machine::open(binary, *run, folder, listen, router).await.map_err(io::Error::other)?;
+    let mut machine = LocalPeers::open(binary, *run, folder, listen, router).await.map_err(io::Error::other)?;
     let (processes, records) = (Processes::default(), machine.tracker.subscribe());
     let (pong, pongs) = mpsc::channel(1);
     // Keep reading commands while a report is blocked on sending, so that an unresponsive coordinator is detected.
@@ -117,7 +117,7 @@ async fn serve(
 
 async fn handle_commands(
     receiver: &mut Receiver,
-    machine: &mut Machine,
+    machine: &mut LocalPeers,
     processes: &Processes,
     pong: mpsc::Sender<FromAgent>,
 ) -> io::Result<std::convert::Infallible> {

@@ -14,7 +14,7 @@ use tokio::time::{MissedTickBehavior, interval, sleep_until};
 use super::child::{Exit, Running};
 use super::control::{Notification, ProcessIncarnation, TraceSink};
 use super::hosts::Hosts;
-use super::machine::Machine;
+use super::machine::LocalPeers;
 use super::meter::Meter;
 use super::progress::Tally;
 use super::timeline::Action;
@@ -55,7 +55,7 @@ pub(super) struct Coordinator {
 
 /// The machine or hosts on which the processes run. Dropping it ends all processes.
 pub(super) enum Placement {
-    Local(Box<Machine>),
+    Local(Box<LocalPeers>),
     Cluster(Hosts),
 }
 
@@ -223,7 +223,7 @@ impl Coordinator {
                 self.send_start(index);
             }
             Notification::Report(Up::Failed { peerid, error }) => {
-                self.failure = Some(format!("peer {peerid}: {error}"))
+                self.failure = Some(error.blaming(format_args!("peer {peerid}:")).into())
             }
             Notification::Report(Up::Hello { .. } | Up::Trace { .. }) => {}
             // Defer the exit until the remaining reports are read, so that the crash is traced after them.

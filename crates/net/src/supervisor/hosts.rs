@@ -31,7 +31,7 @@ const BACK_PRESSURE_BATCHES: usize = 64;
 /// The queue of messages to one agent. It is unbounded, so the coordinator never waits.
 type Outbox = mpsc::UnboundedSender<ToAgent>;
 
-pub(super) struct Host {
+pub(super) struct AgentLink {
     pub name: String,
     outbox: Outbox,
     pub is_lost: bool,
@@ -39,7 +39,7 @@ pub(super) struct Host {
 
 /// The agents of a run. Dropping this closes their channels, which terminates the agents and their processes.
 pub(super) struct Hosts {
-    pub all: Vec<Host>,
+    pub all: Vec<AgentLink>,
     tasks: JoinSet<()>,
 }
 
@@ -71,7 +71,7 @@ impl Hosts {
         let (outboxes, mut hosts): (Arc<[Outbox]>, _) =
             (outboxes.into(), Self { all: Vec::new(), tasks: JoinSet::new() });
         for (index, ((agent, offset), queue)) in agents.into_iter().zip(offsets).zip(queues).enumerate() {
-            hosts.all.push(Host { name: agent.host, outbox: outboxes[index].clone(), is_lost: false });
+            hosts.all.push(AgentLink { name: agent.host, outbox: outboxes[index].clone(), is_lost: false });
             let link =
                 Link { index, outboxes: Arc::clone(&outboxes), offset: Mutex::new(offset), router: router.clone() };
             hosts.tasks.spawn(async move {
@@ -226,7 +226,7 @@ impl Coordinator {
     /// Traces the assignment of peers to hosts.
     pub(super) fn note_placement(&mut self) {
         let Placement::Cluster(hosts) = &self.placement else { return };
-        let note = |(index, host): (usize, &Host)| {
+        let note = |(index, host): (usize, &AgentLink)| {
             let (peers, id) =
                 (placement::of_host(self.launch.peers, index, hosts.all.len()), self.events + 1 + index as u64);
             let mut event = Event::new(EventId::new(0, id), Instant::ZERO, PeerId(0), Kind::Note);

@@ -42,7 +42,7 @@ impl RunSpec {
 }
 
 /// The peer processes of this machine. Dropping it kills them all.
-pub(super) struct Machine {
+pub(super) struct LocalPeers {
     /// The tasks that wait for the children, and the control server.
     tasks: JoinSet<()>,
     binary: PathBuf,
@@ -56,7 +56,7 @@ pub(super) struct Machine {
     pub folder: PeersFolder,
 }
 
-impl Machine {
+impl LocalPeers {
     pub async fn open(
         binary: PathBuf,
         run: RunSpec,

@@ -12,7 +12,7 @@ use super::control::{Notification, ProcessIncarnation, Router, TraceSink};
 use super::coordinator::{Condition, Coordinator, PeerState, Placement, Unit, named};
 use super::folder::PeersFolder;
 use super::hosts::Hosts;
-use super::machine::{Machine, RunSpec};
+use super::machine::{LocalPeers, RunSpec};
 use super::progress::Tally;
 use super::{ControlRequest, LaunchConfig, SharedStatus, StartError, placement, timeline};
 use crate::clock::{RunClock, monotonic_ns};
@@ -42,7 +42,9 @@ impl Coordinator {
         let placement = if agents.is_empty() {
             let folder = PeersFolder::create(launch.folder.as_deref())?;
             let run = RunSpec::new(&launch, folder.keys(1..=launch.peers)?);
-            Placement::Local(Box::new(Machine::open(launch.binary.clone(), run, folder, launch.listen, router).await?))
+            Placement::Local(Box::new(
+                LocalPeers::open(launch.binary.clone(), run, folder, launch.listen, router).await?,
+            ))
         } else {
             Placement::Cluster(Hosts::open(&launch, agents, &router).await?)
         };

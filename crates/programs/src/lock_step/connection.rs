@@ -8,8 +8,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
+use rumormill_core::facts::{Complaint, Symptom};
 use rumormill_fs::process::{Process, Signal};
 use rumormill_sim::lock_step::wire::{Check, Command, Greeting, Handle, LINE_BYTES_MAX, Octets, Query, Reply, VERSION};
+use rumormill_supervisor::texts::excerpt;
 use rustix::event::PollFlags;
 use serde::Serialize;
 
@@ -17,7 +19,7 @@ use super::extensions::{Extensions, ExtraCommand, ExtraLine};
 use super::watch::{Answers, Question, Watch, Watched};
 use super::{debugger, interleave, lock};
 use crate::Invocation;
-use crate::process::{TAIL_BYTES, excerpt, ready, tail};
+use crate::process::{TAIL_BYTES, ready, tail};
 
 /// Timeouts for the child's greeting. The longer one gives Cargo time to compile the program first.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
@@ -73,7 +75,7 @@ pub(super) struct Connection {
     batch: VecDeque<Handle>,
     batch_bytes: usize,
     /// Replies to batched activations that were read from the socket before the simulator requested them.
-    early: BTreeMap<Handle, (Result<Reply, String>, Answers)>,
+    early: BTreeMap<Handle, (Result<Reply, Complaint>, Answers)>,
     /// The checks that the child evaluates after each activation. Changed only while no batch is outstanding.
     pub(super) watch: Option<Arc<Watch>>,
     /// The watch results that accompanied the most recently returned activation reply.
@@ -83,7 +85,7 @@ pub(super) struct Connection {
     /// Whether the current run may stop at a breakpoint.
     pub(super) is_interactive: bool,
     /// The error that ended the child, if any.
-    failure: Option<String>,
+    failure: Option<Complaint>,
 }
 
 impl Connection {
@@ -97,10 +99,12 @@ impl Connection {
         let mut command = invocation.to_command();
         command.stdin(OwnedFd::from(theirs)).stdout(writer.try_clone().map_err(failed)?).stderr(writer);
         let process = Some(Process::spawn(command).map_err(|error| error.to_string())?);
-        let (output, (open, closed)) = (Arc::new(Mutex::new(Vec::new())), mpsc::channel());
+        let output = Arc::new(Mutex::new(Vec::new()));
+        let (open, closed) = mpsc::channel();
         let kept = Arc::clone(&output);
         let drain = move || {
-            let (mut chunk, _open) = ([0; TAIL_BYTES], open);
+            let mut chunk = [0; TAIL_BYTES];
+            let _open = open;
             while let Ok(length @ 1..) = reader.read(&mut chunk) {
                 let mut kept = lock(&kept);
                 let excess = (kept.len() + length).saturating_sub(TAIL_BYTES);
@@ -139,7 +143,9 @@ impl Connection {
             let timeout = if program.ends_with("cargo") { BUILD_TIMEOUT } else { START_TIMEOUT };
             while !is_ready(timeout.saturating_sub(began.elapsed())) {
                 if began.elapsed() >= timeout {
-                    return Err(self.fail(format!("the program sent no lock-step greeting within {timeout:?}")));
+                    return Err(self
+                        .fail(Symptom::Other, format!("the program sent no lock-step greeting within {timeout:?}"))
+                        .into());
                 }
             }
         }
@@ -147,9 +153,12 @@ impl Connection {
             self.read(|line| Ok((serde_json::from_slice(line)?, serde_json::from_slice(line)?)))?;
         match greeting.hello.lock_step {
             VERSION => Ok((greeting, extensions)),
-            other => {
-                Err(self.fail(format!("the program speaks version {other} of the lock-step protocol, not {VERSION}")))
-            }
+            other => Err(self
+                .fail(
+                    Symptom::Other,
+                    format!("the program speaks version {other} of the lock-step protocol, not {VERSION}"),
+                )
+                .into()),
         }
     }
 
@@ -192,7 +201,7 @@ impl Connection {
     }
 
     /// Returns the reply to a peer's batched activation. Meanwhile the child continues with the rest of the batch.
-    pub(super) fn collect(&mut self, peer: Handle) -> Result<Reply, String> {
+    pub(super) fn collect(&mut self, peer: Handle) -> Result<Reply, Complaint> {
         let reply;
         (reply, self.answers) = if self.batch.pop_front_if(|first| *first == peer).is_some() {
             self.reply_to_activation(peer, &|_| Vec::new())
@@ -200,7 +209,7 @@ impl Connection {
             if !self.early.contains_key(&peer) {
                 self.drain_batch();
             }
-            let missing = || (Err("an announced activation has no reply".into()), Answers::default());
+            let missing = || (Err(Complaint::failure("an announced activation has no reply")), Answers::default());
             self.early.remove(&peer).unwrap_or_else(missing)
         };
         reply
@@ -215,14 +224,14 @@ impl Connection {
     }
 
     /// Reads the reply to an activation that is not part of a batch.
-    pub(super) fn reply_to_single(&mut self, peer: Handle, runtime: &Runtime<'_>) -> Result<Reply, String> {
+    pub(super) fn reply_to_single(&mut self, peer: Handle, runtime: &Runtime<'_>) -> Result<Reply, Complaint> {
         let reply;
         (reply, self.answers) = self.reply_to_activation(peer, runtime);
         reply
     }
 
     /// Reads the reply to a command that is not an activation.
-    pub(super) fn reply_to_call(&mut self) -> Result<Reply, String> {
+    pub(super) fn reply_to_call(&mut self) -> Result<Reply, Complaint> {
         self.reply(&|_| Vec::new()).map(|(reply, _)| reply)
     }
 
@@ -244,14 +253,14 @@ impl Connection {
         }
     }
 
-    fn reply_to_activation(&mut self, peer: Handle, runtime: &Runtime<'_>) -> (Result<Reply, String>, Answers) {
+    fn reply_to_activation(&mut self, peer: Handle, runtime: &Runtime<'_>) -> (Result<Reply, Complaint>, Answers) {
         match self.reply(runtime) {
             Ok((reply, watched)) => (Ok(reply), Answers::new(self.watch.as_ref(), peer, watched)),
             Err(why) => (Err(why), Answers::default()),
         }
     }
 
-    fn reply(&mut self, runtime: &Runtime<'_>) -> Result<(Reply, Watched), String> {
+    fn reply(&mut self, runtime: &Runtime<'_>) -> Result<(Reply, Watched), Complaint> {
         let mut watched = Watched::default();
         loop {
             match self.read(Line::parse)? {
@@ -266,16 +275,16 @@ impl Connection {
                 Line::Extra(ExtraLine::ClockSteps) => self.push(&Command::Answer(runtime(Inquiry::ClockSteps))),
                 Line::Extra(ExtraLine::Situation) => self.push(&Command::Answer(runtime(Inquiry::Situation))),
                 Line::Reply(Reply::Error(text)) if text.trim().is_empty() => {
-                    return Err("the program reported a failure without a message".into());
+                    return Err(Complaint::failure("the program reported a failure without a message"));
                 }
-                Line::Reply(Reply::Error(text)) => return Err(text),
+                Line::Reply(Reply::Error(text)) => return Err(Complaint::parse(text)),
                 Line::Reply(reply) => return Ok((reply, watched)),
             }
         }
     }
 
     /// Reads one line. Unless it has arrived already, flushes the queued commands first.
-    fn read<T>(&mut self, parse: fn(&[u8]) -> serde_json::Result<T>) -> Result<T, String> {
+    fn read<T>(&mut self, parse: fn(&[u8]) -> serde_json::Result<T>) -> Result<T, Complaint> {
         if let Some(failure) = &self.failure {
             return Err(failure.clone());
         }
@@ -294,13 +303,16 @@ impl Connection {
             Ok(length) if length as u64 == LINE_BYTES_MAX => {
                 format!("the program sent a line of more than {} MiB", LINE_BYTES_MAX >> 20)
             }
-            Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => self.interrupt(),
+            Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {
+                let why = self.interrupt();
+                return Err(self.fail(Symptom::Hang, why));
+            }
             _ => match self.process.as_mut().and_then(|process| process.wait(GRACE)) {
                 Some(status) => format!("the program ended ({status})"),
                 None => "the program closed its standard input".into(),
             },
         };
-        Err(self.fail(why))
+        Err(self.fail(Symptom::Other, why))
     }
 
     /// Writes queued commands, but stops early if the socket's buffer is full and a reply is readable. The child may be
@@ -309,7 +321,8 @@ impl Connection {
         if self.unsent.is_empty() || self.socket.buffer().contains(&b'\n') {
             return Ok(());
         }
-        let (mut socket, mut sent) = (self.socket.get_ref(), 0);
+        let mut socket = self.socket.get_ref();
+        let mut sent = 0;
         // The usual case needs only one system call.
         if self.batch.is_empty() && self.unsent.len() <= SMALL_BYTES_MAX && !interleave::is_active() {
             return socket.write_all(&self.unsent).map(|()| self.unsent.clear());
@@ -322,7 +335,10 @@ impl Connection {
                 Err(error) if error.kind() != ErrorKind::WouldBlock => break Err(error),
                 Err(_) if !self.socket.buffer().is_empty() => break Ok(sent),
                 Err(error) => {
-                    match ready([PollFlags::IN, PollFlags::OUT].map(|it| (socket.as_fd(), it)).into_iter(), timeout)[..]
+                    match ready(
+                        [PollFlags::IN, PollFlags::OUT].map(|flags| (socket.as_fd(), flags)).into_iter(),
+                        timeout,
+                    )[..]
                     {
                         [true, _] => break Ok(sent),
                         [_, true] => {}
@@ -360,10 +376,10 @@ impl Connection {
     }
 
     /// Kills the child and returns the error. All later calls fail with the same error.
-    fn fail(&mut self, why: String) -> String {
+    fn fail(&mut self, symptom: Symptom, why: String) -> Complaint {
         self.process = None;
         _ = self.output.1.recv_timeout(GRACE);
-        self.failure.insert(why + &tail(&lock(&self.output.0))).clone()
+        self.failure.insert(Complaint::Failed(symptom, why + &tail(&lock(&self.output.0)))).clone()
     }
 }
 
@@ -378,7 +394,7 @@ mod tests {
         let invocation = Invocation { command, folder: ".".into(), environment: Vec::new() };
         let (mut connection, ..) = Connection::open(&invocation, Arc::new(10_000.into())).unwrap();
         connection.push(&Command::State(1));
-        let error = connection.reply_to_call().err();
+        let error = connection.reply_to_call().err().map(String::from);
         assert_eq!(error.as_deref(), Some("the program reported a failure without a message"));
     }
 
@@ -394,6 +410,6 @@ mod tests {
         socket2::SockRef::from(connection.socket.get_ref()).set_send_buffer_size(4 << 10).unwrap();
         let peers = 1..=3_000;
         assert!(peers.clone().all(|peer| connection.announce(peer, &Command::Drop(peer))));
-        peers.for_each(|peer| assert_eq!(connection.collect(peer).err().as_ref(), Some(&reply)));
+        peers.for_each(|peer| assert_eq!(connection.collect(peer).err(), Some(Complaint::failure(&reply))));
     }
 }

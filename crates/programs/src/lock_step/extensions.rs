@@ -19,7 +19,7 @@ pub(super) struct Extensions {
     pub(super) accepts_calls: bool,
     /// Whether the child can hold several runs at once, and accepts further commands before it has replied to a query.
     pub(super) interleaves: bool,
-    /// Whether each peer is a process on a [simulated machine](super::machine).
+    /// Whether each peer is a process on a simulated machine.
     pub(super) machines: bool,
     /// Whether the child answers [`ExtraCommand::Key`].
     pub(super) keys: bool,

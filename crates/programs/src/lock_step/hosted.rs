@@ -3,25 +3,26 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use rumormill_core::facts::Complaint;
 use rumormill_core::{Context, ParameterError, Parameters, PeerId, Rng};
-use rumormill_sim::lock_step::wire::{Effect, Handle, REFUSED, Reply};
+use rumormill_sim::lock_step::wire::{Effect, Handle, Reply};
+use rumormill_supervisor::{Code, Deployment, Environment, Reaction, Stimulus, Supervised};
 use serde::{Deserialize, Serialize};
 use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
 
 use super::extensions::HostedProgram;
-use super::machine::{HOSTS_MAX, message, packet_of};
+use super::packets::{HOSTS_MAX, message, packet_of};
 use super::remote::{Input, apply};
 use super::{Object, Remote, Timer};
-use crate::supervised::{self, Code, Environment, Programs, Reaction, Stimulus, Supervised};
 use crate::{HostState, python};
 
 /// The supervisors of a program's hosts.
-pub(super) struct Supervisors(Arc<Programs>);
+pub(super) struct Supervisors(Arc<Deployment>);
 
 /// The hosts of one run.
 pub(super) struct Hosts {
-    config: supervised::Config,
+    config: rumormill_supervisor::Config,
     parameters: Parameters,
 }
 
@@ -49,7 +50,7 @@ enum Report {
 impl Supervisors {
     pub(super) fn new(program: &HostedProgram, timeout: Duration, snapshot_memory: usize) -> Self {
         let invocation = python::of_hosts(program.interpreter.clone(), &program.target);
-        let mut programs = Programs::hosting(Code {
+        let mut programs = Deployment::hosting(Code {
             command: invocation.command,
             environment: program.variables.clone().into_iter().chain(invocation.environment).collect(),
             greeting: format!("{}\n", program.greeting),
@@ -84,7 +85,7 @@ impl Hosts {
     }
 }
 
-fn timer(timer: supervised::Timer) -> Timer {
+fn timer(timer: rumormill_supervisor::Timer) -> Timer {
     Timer { text: Some(format!("{timer:?}")), body: to_raw_value(&timer).expect("a host's timer is JSON") }
 }
 
@@ -104,8 +105,8 @@ impl Process {
         hosts: &Hosts,
         object: &Object,
         input: Input<'_>,
-    ) -> Result<Reply, String> {
-        let foreign = || format!("{REFUSED}a host cannot use cx.send or cx.set_timer; use its sockets and its loop");
+    ) -> Result<Reply, Complaint> {
+        let foreign = || Complaint::invalid("a host cannot use cx.send or cx.set_timer; use its sockets and its loop");
         self.is_stopping |= matches!(input, Input::Stop);
         let mut next = Some(match input {
             Input::Start => {
@@ -119,19 +120,21 @@ impl Process {
         });
         let mut state = None;
         while let Some(stimulus) = next.take() {
-            let Reaction { reports, error, has_ended } =
+            let Reaction { reports, has_ended, .. } =
                 self.supervised.react(cx, &hosts.config, stimulus, message, timer);
             for report in reports {
                 match serde_json::from_str(&report) {
                     Ok(Report::State(new)) => state = Some(new),
                     // A real process would exit with its `main`.
                     Ok(Report::Returned) => {
-                        next = self.is_stopping.then_some(Stimulus::Timer(supervised::Timer::StopTimeout))
+                        next = self.is_stopping.then_some(Stimulus::Timer(rumormill_supervisor::Timer::StopTimeout))
                     }
                     Err(_) => apply(cx, serde_json::from_str::<Effect>(&report).map_err(|error| error.to_string())?)?,
                 }
             }
-            error.map_or(Ok(()), Err)?;
+            if let Some(complaint) = self.supervised.complaint() {
+                return Err(complaint);
+            }
             if has_ended && !self.is_stopping {
                 cx.done();
             }

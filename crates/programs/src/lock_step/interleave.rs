@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
-use super::{Host, Shared};
+use super::{ChildPool, Shared};
 
 /// The most runs that share a child. Each needs about as much memory as a run of its own.
 const RUNS_MAX: usize = 16;
@@ -43,7 +43,7 @@ impl Drop for Sharing {
     }
 }
 
-impl Host {
+impl ChildPool {
     /// Calls `job` until it returns false, with up to `width` calls in progress at once if the program allows that.
     pub fn interleave(&self, width: usize, job: &(dyn Fn() -> bool + Sync)) {
         let Some(lease) = self.extensions.interleaves.then(|| self.lease().ok()).flatten() else {
@@ -51,7 +51,8 @@ impl Host {
             return;
         };
         SHARED.set(Some(lease.child.clone()));
-        let (_sharing, has_jobs) = (Sharing, AtomicBool::new(true));
+        let _sharing = Sharing;
+        let has_jobs = AtomicBool::new(true);
         let work = || {
             while job() {
                 self.finished_jobs.fetch_add(1, Relaxed);

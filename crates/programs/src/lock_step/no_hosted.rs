@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use rumormill_core::facts::Complaint;
 use rumormill_core::{Context, ParameterError, Parameters};
 use rumormill_sim::lock_step::wire::Reply;
 
@@ -52,7 +53,7 @@ impl Process {
         hosts: &Hosts,
         _: &Object,
         _: Input<'_>,
-    ) -> Result<Reply, String> {
+    ) -> Result<Reply, Complaint> {
         match *hosts {}
     }
 }

@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use rumormill_core::Instant;
 use rumormill_core::coverage::{Abstraction, Coverage, Probe};
+use rumormill_core::facts::Complaint;
 use rumormill_core::property::{Evidence, Invariant, Monitor, Peer, Property, Rule, World};
 use rumormill_core::trace::{Event, Kind};
 use rumormill_sim::EXACT_PEERS;
 use rumormill_sim::lock_step::wire::{Check, Command, Handle, Reply, Scope};
+use rumormill_supervisor::texts::intern;
 
 use super::extensions::{CoverageKind, ExtraCommand};
-use super::remote::fail;
-use super::values::intern;
 use super::watch::Question;
-use super::{Config, Host, Object, Remote, lock};
+use super::{ChildPool, Config, Object, Remote, lock};
 
-impl Host {
+impl ChildPool {
     /// Returns the program's own properties and its workload's property.
     #[must_use]
     pub fn properties(self: &Arc<Self>) -> Vec<Property<Remote>> {
@@ -120,15 +120,16 @@ fn cover(item: usize, peer: &Peer<'_, Remote>, world: &World<'_, Remote>, report
     child.watch(Question::Cover { item }, &check);
     drop(child);
     let reply = world.config.object.call(&ExtraCommand::Cover(check));
-    let values: Option<Vec<u64>> = match reply.unwrap_or_else(|why| fail(why)) {
+    let values: Option<Vec<u64>> = match reply.unwrap_or_else(|complaint| complaint.raise()) {
         Reply::State(values) => serde_json::from_value(values).ok(),
         _ => None,
     };
-    let values = values.unwrap_or_else(|| fail("the program's reply to `cover` is not a list of numbers".into()));
+    let values =
+        values.unwrap_or_else(|| Complaint::failure("the program's reply to `cover` is not a list of numbers").raise());
     values.into_iter().for_each(report);
 }
 
-fn verdict(reply: Result<Reply, String>) -> Result<(), String> {
+fn verdict(reply: Result<Reply, Complaint>) -> Result<(), String> {
     match reply? {
         Reply::Ok(true) => Ok(()),
         Reply::Ok(false) => Err("the program's check returned false".into()),
@@ -162,7 +163,7 @@ impl Invariant<Remote> for RemoteInvariant {
 
 /// The monitor of a trace property. It needs no peer states, so it runs in a separate child.
 struct RemoteMonitor {
-    host: Arc<Host>,
+    host: Arc<ChildPool>,
     property: usize,
     memory: Option<Object>,
 }

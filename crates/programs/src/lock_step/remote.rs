@@ -3,8 +3,10 @@
 use std::borrow::Cow;
 use std::sync::{Arc, Mutex};
 
+use rumormill_core::behaviour::Behaviour;
 use rumormill_core::coverage::hash;
 use rumormill_core::dynamic::{self, Dynamic};
+use rumormill_core::facts::{ClientCall, Complaint};
 use rumormill_core::trace::{CLIENT, GAVE_UP, OUTPUT};
 use rumormill_core::view::NOTES;
 use rumormill_core::{
@@ -14,19 +16,20 @@ use rumormill_core::{
 use rumormill_sim::lock_step::wire::{Command, Disk, Effect, Handle, Octets, Query, Reply};
 use rumormill_sim::search::Identity;
 use rumormill_sim::tree::Tree;
+use rumormill_supervisor::texts::intern;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
 use super::connection::Inquiry;
 use super::extensions::Keyed;
 use super::hosted::{Hosts, Process};
-use super::machine::Machine;
-use super::values::{Message, Text, Timer, intern};
-use super::{Host, Object, interleave, lock};
+use super::legacy::SharedMachine;
+use super::values::{Message, Text, Timer};
+use super::{ChildPool, Object, interleave, lock};
 
 /// A run's configuration, stored in the child that the run has leased.
 pub struct Config {
-    pub(super) host: Arc<Host>,
+    pub(super) host: Arc<ChildPool>,
     pub(super) object: Object,
     batches: bool,
     pub(super) peers: u32,
@@ -36,7 +39,7 @@ pub struct Config {
     hosts: Option<Hosts>,
 }
 
-impl Host {
+impl ChildPool {
     /// Leases a child for one run. With `may_batch`, a peer's state can be one activation ahead of the simulation, so
     /// other peers' states must not be inspected while the simulation advances.
     ///
@@ -47,7 +50,8 @@ impl Host {
         lock(&object.child).is_interactive = false;
         lock(&object.child).may_watch = true;
         let batches = may_batch && self.hello.batches && !interleave::is_active();
-        let (peers, has_disk_errors) = (parameters.peers().unwrap_or(0), parameters.flag("disk_errors") == Ok(true));
+        let peers = parameters.peers().unwrap_or(0);
+        let has_disk_errors = parameters.flag("disk_errors") == Ok(true);
         Config { host: Arc::clone(self), object, batches, peers, has_disk_errors, hosts: None }.load(parameters)
     }
 }
@@ -69,10 +73,12 @@ impl Config {
 
     fn load(mut self, parameters: &Parameters) -> Result<Self, ParameterError> {
         let supervisors = self.host.supervisors.as_ref();
-        self.hosts = supervisors.map(|(it, _)| it.hosts(parameters, self.has_disk_errors)).transpose()?;
+        self.hosts =
+            supervisors.map(|(supervisors, _)| supervisors.hosts(parameters, self.has_disk_errors)).transpose()?;
         let Err(text) = self.object.call(&Command::Configure(self.object.handle, Cow::Borrowed(parameters))) else {
             return Ok(self);
         };
+        let text = text.to_string();
         let named = text.split_once(": ").filter(|(name, _)| parameters.0.contains_key(*name));
         let (name, why) = named.unwrap_or(("parameters", &text));
         Err(ParameterError::Range { name: name.into(), why: why.into() })
@@ -89,7 +95,7 @@ pub struct Remote {
     announced: Option<(u64, u64)>,
     number: u32,
     /// A program that has machines refuses to copy its peers, so a clone never uses this.
-    machine: Option<Arc<Mutex<Machine>>>,
+    machine: Option<Arc<Mutex<SharedMachine>>>,
     process: Option<Arc<Mutex<Process>>>,
 }
 
@@ -101,11 +107,6 @@ pub(super) enum Input<'a> {
     Request(&'a str),
     /// Ends the process, which closes its connections.
     Stop,
-}
-
-/// Unwinds like a panic, but without reporting a source location in this crate.
-pub(super) fn fail(why: String) -> ! {
-    std::panic::resume_unwind(Box::new(why))
 }
 
 fn number(cx: &Context<'_, Remote>, id: PeerId) -> u32 {
@@ -128,7 +129,7 @@ impl Remote {
         match self.object.call(&Command::State(self.object.handle)) {
             Ok(Reply::Tree(tree)) => tree,
             Ok(Reply::State(state)) => to_tree(&state),
-            other => Tree::leaf(other.err().unwrap_or_default()),
+            other => Tree::leaf(other.err().map(String::from).unwrap_or_default()),
         }
     }
 
@@ -142,7 +143,8 @@ impl Remote {
             let body = timer.downcast_ref::<Self>().body.get();
             timers.as_ref().is_none_or(|timers| serde_json::from_str(body).is_ok_and(|body| timers.contains(&body)))
         };
-        let (inputs, is_pending) = (Some((random, clock)), Some(Box::new(is_pending) as _));
+        let inputs = Some((random, clock));
+        let is_pending = Some(Box::new(is_pending) as _);
         Ok(Identity { key: key.into(), incomplete: None, inputs, draws, is_pending })
     }
 
@@ -155,13 +157,16 @@ impl Remote {
     }
 
     fn activate<'a>(&mut self, cx: &mut Context<'_, Self>, command: impl FnOnce(Handle, u64, Rng) -> Command<'a>) {
-        let (handle, now) = (self.object.handle, cx.now.as_nanos());
+        let handle = self.object.handle;
+        let now = cx.now.as_nanos();
         let reply = if let Some(announced) = self.announced.take() {
             assert_eq!(announced, (now, cx.rng.next_u64()), "the simulator announced another activation");
             lock(&self.object.child).collect(handle)
         } else {
             self.update_environment(cx.config, cx.neighbors, |id| number(cx, id));
-            self.object.submit(&command(handle, now, cx.rng.clone())).reply_to_single(handle, &|it| answer(cx, it))
+            self.object
+                .submit(&command(handle, now, cx.rng.clone()))
+                .reply_to_single(handle, &|question| answer(cx, question))
         };
         apply_reply(cx, reply);
     }
@@ -178,13 +183,13 @@ impl Remote {
     }
 }
 
-fn apply_reply(cx: &mut Context<'_, Remote>, reply: Result<Reply, String>) {
+fn apply_reply(cx: &mut Context<'_, Remote>, reply: Result<Reply, Complaint>) {
     let applied = match reply {
         Ok(Reply::Effects(effects)) => effects.into_iter().try_for_each(|effect| apply(cx, effect)),
         Ok(_) => Err("the program's reply to an activation is not a list of effects".into()),
-        Err(why) => Err(why),
+        Err(complaint) => complaint.raise(),
     };
-    applied.unwrap_or_else(|why| fail(why));
+    applied.unwrap_or_else(|why| Complaint::failure(why).raise());
 }
 
 /// Converts a child's JSON state to a display tree, truncating long lists and objects.
@@ -263,10 +268,9 @@ pub(super) fn apply(cx: &mut Context<'_, Remote>, effect: Effect) -> Result<(), 
         }
         Effect::Place(x, y) => cx.place(x, y),
         Effect::Cover(ranges) => cx.cover(ranges),
-        // A run of release 0.1.2 must keep the ids of its events.
-        Effect::Publish(name, ..) if name == CLIENT && cx.situation().file_system.is_none() => {}
+        Effect::Publish(name, ..) if name == CLIENT && !cx.situation().has(Behaviour::StatusNotes) => {}
         Effect::Publish(name, value, text) => {
-            let known = NOTES.into_iter().chain([CLIENT, GAVE_UP, OUTPUT]).find(|known| *known == name);
+            let known = NOTES.into_iter().chain(["", CLIENT, GAVE_UP, OUTPUT]).find(|known| *known == name);
             let name = known.ok_or_else(|| format!("cannot publish {name:?}; expected one of {}", NOTES.join(", ")))?;
             cx.publish(name, value, format_args!("{text}"));
         }
@@ -288,7 +292,8 @@ impl Protocol for Remote {
         if cx.config.hosts.is_some() {
             self.process = Some(Arc::new(Process::new(cx, self.number).into()));
         } else if cx.config.host.has_machines() {
-            self.machine = Some(Arc::new(Machine::boot(cx, self.number).unwrap_or_else(|why| fail(why)).into()));
+            self.machine =
+                Some(Arc::new(SharedMachine::boot(cx, self.number).unwrap_or_else(|refusal| refusal.raise()).into()));
         }
         self.run_machine(cx, Input::Start);
     }
@@ -317,8 +322,7 @@ impl Protocol for Remote {
     }
 
     fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
-        // In release 0.1.2, a machine went down without a word.
-        if cx.situation().file_system.is_none() || !self.run_machine(cx, Input::Stop) {
+        if !cx.situation().has(Behaviour::OrderlyStops) || !self.run_machine(cx, Input::Stop) {
             self.activate(cx, Command::Stop);
         }
     }
@@ -336,13 +340,14 @@ impl Launch for Remote {
 
     fn init(config: &Config, init: Init) -> Self {
         let object = Object::new(&config.object.child);
-        let (peer, number) = (object.handle, init.seat.peerid);
+        let peer = object.handle;
+        let number = init.seat.peerid;
         object.push(&Command::New { peer, config: config.object.handle, number, random: init.rng });
         Self { object, environment: (0, 0), announced: None, number, machine: None, process: None }
     }
 
     fn request_with(config: &Config, text: &str) -> Option<Text> {
-        if config.host.extensions.accepts_calls && text.starts_with('#') {
+        if config.host.extensions.accepts_calls && ClientCall::parse(text).is_some() {
             return Some(Text(text.into()));
         }
         // If the child has failed, accept the request, so that its activation reports the failure.
@@ -361,7 +366,7 @@ impl Launch for Remote {
             }
             // The child has failed, and the activation that caused this has already reported it.
             Err(_) if lock(&config.object.child).is_broken() => Some(format!("#{id}")),
-            other => fail(other.err().unwrap_or_else(|| "the program generated no operation".into())),
+            other => other.err().unwrap_or_else(|| Complaint::failure("the program generated no operation")).raise(),
         }
     }
 
@@ -375,7 +380,9 @@ impl Launch for Remote {
     }
 
     fn announce(&mut self, config: &Config, Announcement { now, rng, input }: Announcement<'_, Self>) {
-        let (peer, now, check) = (self.object.handle, now.as_nanos(), rng.clone().next_u64());
+        let peer = self.object.handle;
+        let now = now.as_nanos();
+        let check = rng.clone().next_u64();
         let command = match input {
             _ if self.announced.is_some() => return,
             Announced::Start { neighbors } => {

@@ -1,38 +1,16 @@
 //! Message bodies, timers and names from a child process, which the host treats as opaque values.
 
-use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
+use rumormill_core::facts::Payload;
 use rumormill_core::{Measure, Wire};
 use rumormill_sim::lock_step::wire::{Command, Description, Effect, Hello, Reply};
+use rumormill_supervisor::texts::intern;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 
-/// Limits on the number and length of interned names: message kinds, targets, points and properties.
-const NAMES_MAX: usize = 1 << 16;
-const NAME_BYTES_MAX: usize = 1 << 10;
-
-/// Interns a name, because protocols need `'static` names.
-///
-/// # Errors
-/// When the name is too long, or there are too many.
-pub fn intern(name: &str) -> Result<&'static str, String> {
-    static NAMES: RwLock<BTreeSet<&'static str>> = RwLock::new(BTreeSet::new());
-    if let Some(known) = NAMES.read().unwrap_or_else(PoisonError::into_inner).get(name) {
-        return Ok(known);
-    }
-    let mut names = NAMES.write().unwrap_or_else(PoisonError::into_inner);
-    if names.len() >= NAMES_MAX || name.len() > NAME_BYTES_MAX {
-        let name = crate::process::excerpt(name);
-        return Err(format!(
-            "{name:?} exceeds the limit of {NAMES_MAX} names of {NAME_BYTES_MAX} bytes; use fixed names"
-        ));
-    }
-    let name = String::from(name).leak();
-    names.insert(name);
-    Ok(name)
-}
+use super::packets::packet_of;
 
 /// A message between [`Remote`](super::Remote) peers.
 #[derive(Clone)]
@@ -67,6 +45,11 @@ impl Wire for Message {
             Some(Description { bytes, hash, .. }) => Measure { bytes, hash },
             None => Measure { bytes: body.len() as u32, hash: rumormill_core::coverage::hash(body) },
         }
+    }
+
+    fn packet_payload(&self) -> Option<Payload> {
+        // Another message may happen to decode as a packet.
+        packet_of(self).filter(|packet| packet.kind() == self.kind())?.packet_payload()
     }
 }
 

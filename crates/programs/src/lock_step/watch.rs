@@ -70,7 +70,8 @@ impl Answers {
     /// Discards the results if `peer` is missing from the watch's peer list (for example after a restart), because the
     /// child evaluates nothing for such a peer.
     pub(super) fn new(watch: Option<&Arc<Watch>>, peer: Handle, watched: Watched) -> Self {
-        let watch = watch.filter(|it| it.world.is_empty() || it.world.iter().any(|(handle, _)| *handle == peer));
+        let watch =
+            watch.filter(|watch| watch.world.is_empty() || watch.world.iter().any(|(handle, _)| *handle == peer));
         Self(watch.map(|watch| (Arc::clone(watch), watched)))
     }
 

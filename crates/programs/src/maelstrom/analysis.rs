@@ -96,7 +96,8 @@ pub(super) fn analyze(options: &Options, observed: Observed) -> Result<Report, S
 
 /// Checks that every request was echoed, unless the nemesis killed or paused its node.
 fn echoes(evidence: &Evidence<'_>) -> Analysis {
-    let (mut analysis, mut unanswered) = (Analysis::default(), Vec::new());
+    let mut analysis = Analysis::default();
+    let mut unanswered = Vec::new();
     for (index, echo) in evidence.operations.iter().enumerate().filter(|(_, echo)| echo.completed.is_some()) {
         if echo.outcome == Outcome::Ok {
             analysis.checked += 1;
@@ -108,8 +109,9 @@ fn echoes(evidence: &Evidence<'_>) -> Analysis {
         }
     }
     if let Some(&first) = unanswered.first() {
-        let (count, all, node) =
-            (unanswered.len(), evidence.operations.len(), evidence.node(&evidence.operations[first]));
+        let count = unanswered.len();
+        let all = evidence.operations.len();
+        let node = evidence.node(&evidence.operations[first]);
         analysis.report("missing-echo", [first], || {
             format!("{count} of {all} requests got an error or no reply in time, the first from node {node}")
         });
@@ -118,7 +120,8 @@ fn echoes(evidence: &Evidence<'_>) -> Analysis {
 }
 
 fn unique_ids(evidence: &Evidence<'_>) -> Analysis {
-    let (mut analysis, mut ids) = (Analysis::default(), BTreeMap::new());
+    let mut analysis = Analysis::default();
+    let mut ids = BTreeMap::new();
     for (index, generate) in evidence.succeeded(0) {
         analysis.checked += 1;
         let first = *ids.entry(&generate.result).or_insert(index);
@@ -133,7 +136,7 @@ fn unique_ids(evidence: &Evidence<'_>) -> Analysis {
 /// the `lost` anomaly of the `set-full` checker, which takes neither nodes nor the convergence period into account.
 fn set(evidence: &Evidence<'_>, mut analysis: Analysis) -> Analysis {
     analysis.anomalies.retain(|anomaly| anomaly.name != "lost");
-    analysis.notes.retain(|note| !note.ends_with("elements are lost"));
+    analysis.notes.retain(|note| !note.ends_with(rumormill_check::jepsen::ELEMENTS_LOST));
     let mut known = BTreeMap::<&Datum, usize>::new();
     for (index, operation) in evidence.succeeded(0).take_while(|(index, _)| Some(*index) < evidence.final_start) {
         let added = std::slice::from_ref(&operation.argument);
@@ -145,7 +148,10 @@ fn set(evidence: &Evidence<'_>, mut analysis: Analysis) -> Analysis {
         let members: BTreeSet<&Datum> = read.result.items().unwrap_or_default().iter().collect();
         let mut lost = known.iter().filter(|(element, _)| !members.contains(**element));
         if let Some((first, &proof)) = lost.next() {
-            let (node, count, all, first) = (evidence.node(read), 1 + lost.count(), known.len(), first.brief());
+            let node = evidence.node(read);
+            let count = 1 + lost.count();
+            let all = known.len();
+            let first = first.brief();
             let text = || format!("the final read of node {node} lacks {count} of {all} elements, such as {first}");
             analysis.report("lost", [proof, index], text);
         }
@@ -155,7 +161,8 @@ fn set(evidence: &Evidence<'_>, mut analysis: Analysis) -> Analysis {
 
 /// Checks that each final read is the sum of all acknowledged additions and a subset of the indeterminate ones.
 fn counter(evidence: &Evidence<'_>) -> Analysis {
-    let (mut certain, mut possible) = (0, BTreeSet::from([0]));
+    let mut certain = 0;
+    let mut possible = BTreeSet::from([0]);
     for operation in evidence.operations {
         match (operation.argument.int(), operation.outcome) {
             (Some(delta), Outcome::Ok) => certain += delta,
@@ -169,7 +176,8 @@ fn counter(evidence: &Evidence<'_>) -> Analysis {
         if !read.result.int().is_some_and(|value| possible.contains(&value.saturating_sub(certain))) {
             let more =
                 if possible.len() > 1 { ", and no choice of the unacknowledged ones explains the rest" } else { "" };
-            let (node, value) = (evidence.node(read), read.result.brief());
+            let node = evidence.node(read);
+            let value = read.result.brief();
             analysis.report("wrong-count", [index], || {
                 format!(
                     "the final read of node {node} is {value}, but the acknowledged additions sum to {certain}{more}"

@@ -72,7 +72,8 @@ impl<'a> Clients<'a> {
             crashes_at: Instant::ZERO + rng.between(Duration::ZERO, 2 * KAFKA_LIFETIME),
             is_final: false,
         };
-        let (workers, idle) = ((0..options.workers()).map(worker).collect(), (0..options.concurrency).collect());
+        let workers = (0..options.workers()).map(worker).collect();
+        let idle = (0..options.concurrency).collect();
         Self {
             options,
             generator: Generator::new(options),
@@ -216,7 +217,8 @@ impl<'a> Clients<'a> {
         self.generator.crashed(index, argument);
         let count = self.workers.len() as i64;
         let worker = &mut self.workers[index];
-        (worker.process, worker.is_final) = (worker.process + count, false);
+        worker.process += count;
+        worker.is_final = false;
         if self.options.workload == Workload::Kafka {
             worker.address = network.add_client(Owner::Worker(index));
         }
@@ -241,9 +243,9 @@ pub(super) fn interpret(
             Ok((Outcome::Ok, call.1.clone()))
         }
         Some(code) => Ok((if DEFINITE.contains(&code) { Outcome::Fail } else { Outcome::Info }, Datum::Nil)),
-        _ if kind.strip_suffix("_ok") == Some(request) => {
-            result.map_or_else(|| workloads::result(workload, call.0, &call.1, body), Ok).map(|it| (Outcome::Ok, it))
-        }
+        _ if kind.strip_suffix("_ok") == Some(request) => result
+            .map_or_else(|| workloads::result(workload, call.0, &call.1, body), Ok)
+            .map(|result| (Outcome::Ok, result)),
         _ => Err(format!("the type {request}_ok, or error with an integer code")),
     }
     .map_err(|lacking| format!("needs {lacking}"))

@@ -50,7 +50,8 @@ impl<'a> Evidence<'a> {
 
     /// Whether the nemesis had killed or paused an operation's node at some time during the operation.
     pub(super) fn is_disturbed(&self, operation: &Operation) -> bool {
-        let (node, [invoked, completed]) = (self.options.node_of(operation.process), operation.times);
+        let node = self.options.node_of(operation.process);
+        let [invoked, completed] = operation.times;
         [FaultKind::Kill, FaultKind::Pause].into_iter().any(|kind| {
             let steps =
                 self.steps.iter().filter(|step| step.action.kind == kind && step.action.targets.contains(&node));

@@ -24,7 +24,8 @@ fn sends(history: &History) -> impl Iterator<Item = (usize, (&Datum, &Datum), Op
 /// Returns the acknowledged sends that never appear in a poll.
 fn unseen(history: &History) -> impl Iterator<Item = (usize, &Datum, i64)> {
     let batches = history.operations.iter().flat_map(batches);
-    let polled: BTreeSet<_> = batches.flat_map(|(key, batch)| batch.into_iter().map(move |it| (key, it.1))).collect();
+    let polled: BTreeSet<_> =
+        batches.flat_map(|(key, batch)| batch.into_iter().map(move |record| (key, record.1))).collect();
     sends(history)
         .filter_map(move |(index, sent, offset)| Some((index, sent.0, offset.filter(|_| !polled.contains(&sent))?)))
 }
@@ -66,7 +67,9 @@ pub(super) fn check(history: &History) -> Analysis {
     let operations = &history.operations;
     let polls =
         || operations.iter().enumerate().flat_map(|(index, poll)| batches(poll).map(move |batch| (index, batch)));
-    let (mut logs, mut senders, mut last_sends) = (Logs::default(), BTreeMap::new(), BTreeMap::new());
+    let mut logs = Logs::default();
+    let mut senders = BTreeMap::new();
+    let mut last_sends = BTreeMap::new();
     for (index, (key, message), offset) in sends(history) {
         senders.insert((key, message), index);
         let Some(offset) = offset else { continue };

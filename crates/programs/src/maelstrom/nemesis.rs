@@ -34,7 +34,8 @@ pub(super) struct Nemesis {
 
 impl Nemesis {
     pub(super) fn new(options: &Options, now: Instant) -> Self {
-        let (interval, nodes) = (options.nemesis_interval, options.nodes.len());
+        let interval = options.nemesis_interval;
+        let nodes = options.nodes.len();
         let schedule = |&kind: &FaultKind| {
             let mut rng = Rng::new(!options.seed ^ ((kind as u64) << 32));
             // Schedule the first fault of each kind early enough to occur even in a short test.
@@ -67,7 +68,8 @@ impl Nemesis {
 impl Schedule {
     /// Draws a fault for a cluster of `count` nodes, choosing its targets as Jepsen does.
     fn start(&mut self, count: usize) -> Action {
-        let (kind, mut order) = (self.kind, (0..count).collect::<Vec<_>>());
+        let kind = self.kind;
+        let mut order = (0..count).collect::<Vec<_>>();
         self.rng.shuffle(&mut order);
         let any = 1 + self.rng.below(count as u64) as usize;
         let sizes: &[usize] = match kind {
@@ -105,7 +107,8 @@ mod tests {
     #[test]
     fn partition_sides_are_nonempty_and_disjoint() {
         for (count, seed) in (2..10).flat_map(|count| (0..100).map(move |seed| (count, seed))) {
-            let (kind, rng) = (FaultKind::Partition, Rng::new(seed));
+            let kind = FaultKind::Partition;
+            let rng = Rng::new(seed);
             let faults = Schedule { kind, next: Instant::ZERO, recovery: None, rng }.start(count).faults;
             let separates = |fault: &Fault| {
                 let Fault::Cut { from, to, .. } = fault else { return false };

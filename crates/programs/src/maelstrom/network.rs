@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_core::trace::{EventId, Kind};
 use rumormill_core::{Duration, Instant, PeerId, Rng};
+use rumormill_supervisor::texts::excerpt;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::{Distribution, services};
 use crate::emitter::Emitter;
-use crate::process::excerpt;
 
 /// The maximum total size of messages in flight. Further messages are dropped, and the test fails.
 const IN_FLIGHT_BYTES_MAX: usize = 1 << 30;
@@ -185,7 +185,7 @@ impl<'a> Network<'a> {
 
     /// Returns the display name of a trace peer: the name of the first address with that peer number.
     pub(super) fn peer_name(&self, peer: u32) -> &str {
-        self.addresses.iter().position(|it| it.peer == Some(peer)).map_or("", |address| self.name(address))
+        self.addresses.iter().position(|address| address.peer == Some(peer)).map_or("", |address| self.name(address))
     }
 
     /// Sends the message in a node's output line. Returns an error if it is invalid.
@@ -211,7 +211,8 @@ impl<'a> Network<'a> {
             return Err(format!("was dropped, because {} MiB of messages are in flight", IN_FLIGHT_BYTES_MAX >> 20));
         }
         let is_client = |address| matches!(self.owner(address), Owner::Worker(_) | Owner::Setup(_));
-        let (id, is_of_client) = (self.traffic.clients + self.traffic.servers, is_client(from) || is_client(to));
+        let id = self.traffic.clients + self.traffic.servers;
+        let is_of_client = is_client(from) || is_client(to);
         let factor = match self.latency.1 {
             _ if is_of_client => 0.0,
             Distribution::Constant => 1.0,
@@ -221,10 +222,14 @@ impl<'a> Network<'a> {
         *if is_of_client { &mut self.traffic.clients } else { &mut self.traffic.servers } += 1;
         self.traffic.bytes += body.len() as u64;
         let kind = kind_of(&body);
-        let (sender, receiver) = (self.peer(from), self.peer(to));
+        let sender = self.peer(from);
+        let receiver = self.peer(to);
         let sent = self.emitter.emit(sender, Kind::Sent, |event| {
-            (event.other, event.name) = (Some(PeerId(receiver.into())), kind.clone().into());
-            (event.bytes, event.text, event.cause) = (body.len() as u64, excerpt(&body), cause);
+            event.other = Some(PeerId(receiver.into()));
+            event.name = kind.clone().into();
+            event.bytes = body.len() as u64;
+            event.text = excerpt(&body);
+            event.cause = cause;
         });
         self.in_flight_bytes += body.len() + size_of::<Packet>();
         let arrival = self.emitter.now + self.latency.0.mul_f64(factor.abs());
@@ -260,15 +265,18 @@ impl<'a> Network<'a> {
                 Admission::Deliver => "",
             };
             self.in_flight_bytes -= packet.body.len() + size_of::<Packet>();
-            let (sender, receiver) = (self.peer(packet.from), self.peer(packet.to));
+            let sender = self.peer(packet.from);
+            let receiver = self.peer(packet.to);
             let (kind, count) = match reason {
                 "" => (Kind::Delivered, &mut self.traffic.delivered),
                 _ => (Kind::Dropped, &mut self.traffic.dropped),
             };
             *count += 1;
             self.emitter.emit(receiver, kind, |event| {
-                (event.other, event.cause) = (Some(PeerId(sender.into())), Some(packet.sent));
-                (event.name, event.bytes) = (packet.kind.clone().into(), packet.body.len() as u64);
+                event.other = Some(PeerId(sender.into()));
+                event.cause = Some(packet.sent);
+                event.name = packet.kind.clone().into();
+                event.bytes = packet.body.len() as u64;
                 event.text = reason.into();
             });
             if kind == Kind::Delivered {

@@ -33,7 +33,8 @@ pub(super) struct Node {
 
 impl Node {
     pub(super) fn start(invocation: &Invocation, log: PathBuf) -> Result<Self, String> {
-        let (mut command, stderr) = (invocation.to_command(), log_file(&log)?);
+        let mut command = invocation.to_command();
+        let stderr = log_file(&log)?;
         let mut follower = File::open(&log).ok().map(BufReader::new);
         follower.iter_mut().for_each(|follower| _ = std::io::Seek::seek(follower, std::io::SeekFrom::End(0)));
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(stderr);
@@ -110,7 +111,7 @@ impl Node {
 
     /// Formats the node's last output for an error message.
     pub(super) fn tail(&self) -> String {
-        let partial = crate::process::excerpt(&String::from_utf8_lossy(&self.partial));
+        let partial = rumormill_supervisor::texts::excerpt(&String::from_utf8_lossy(&self.partial));
         let partial =
             if partial.is_empty() { partial } else { format!("; its output has no line break after {partial}") };
         partial + &tail_of(&self.log)

@@ -88,11 +88,12 @@ impl Workload {
 impl Topology {
     /// Returns whether two of `count` nodes, numbered from 0, are neighbors.
     pub(super) fn links(self, count: usize, one: usize, other: usize) -> bool {
-        let (low, high) = (one.min(other), one.max(other));
+        let low = one.min(other);
+        let high = one.max(other);
         let side = (count - 1).isqrt() + 1;
         low != high
             && match self {
-                Self::Grid => high - low == side || high - low == 1 && high % side != 0,
+                Self::Grid => high - low == side || high - low == 1 && !high.is_multiple_of(side),
                 Self::Line => high - low == 1,
                 Self::Tree | Self::Tree2 => (high - 1) / 2 == low,
                 Self::Tree3 => (high - 1) / 3 == low,
@@ -135,7 +136,7 @@ impl Options {
     pub(super) fn neighbors(&self) -> BTreeMap<&String, Vec<&String>> {
         let all = || self.nodes.iter().enumerate();
         let neighbors = |one| all().filter(move |(other, _)| self.topology.links(self.nodes.len(), one, *other));
-        all().map(|(one, name)| (name, neighbors(one).map(|it| it.1).collect())).collect()
+        all().map(|(one, name)| (name, neighbors(one).map(|(_, neighbor)| neighbor).collect())).collect()
     }
 
     /// Returns the worker count. Workers beyond `concurrency` exist only for final reads on nodes without a client.

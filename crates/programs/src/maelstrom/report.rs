@@ -99,7 +99,8 @@ impl Step {
         cut: &BTreeSet<(usize, usize)>,
         history: &mut History,
     ) -> Self {
-        let (time, targets) = (now.as_nanos(), &action.targets);
+        let time = now.as_nanos();
+        let targets = &action.targets;
         let side = |is_target| (0..nodes.len()).filter(move |node| targets.contains(node) == is_target);
         let list = |some: &mut dyn Iterator<Item = usize>| Datum::list(some.map(|node| &*nodes[node]));
         let words =
@@ -138,7 +139,9 @@ impl Report {
     #[must_use]
     pub fn history_edn(&self) -> String {
         let clients = self.results.history.to_edn();
-        let (mut lines, mut edn, mut written) = (clients.split_inclusive('\n'), String::new(), 0);
+        let mut lines = clients.split_inclusive('\n');
+        let mut edn = String::new();
+        let mut written = 0;
         for Step { f, value, time, index, .. } in &self.nemesis {
             edn.extend(lines.by_ref().take(index.saturating_sub(written)));
             written = index + 2;

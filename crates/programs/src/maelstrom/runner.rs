@@ -9,6 +9,7 @@ use rumormill_core::plan::{Fault, Peers, Timed};
 use rumormill_core::trace::{Kind, Sink};
 use rumormill_core::{Duration, Instant, Rng};
 use rumormill_fs::process::Signal;
+use rumormill_supervisor::texts::excerpt;
 use serde_json::{Value, json};
 
 use super::analysis::{Observed, analyze};
@@ -22,7 +23,7 @@ use super::witness::{self, Failures};
 use super::{Options, Report, Results, Step, Workload, kafka, workloads};
 use crate::Invocation;
 use crate::emitter::Emitter;
-use crate::process::{excerpt, ready};
+use crate::process::ready;
 
 /// The timeouts for all nodes to answer `init` and `topology`, and for the final `kafka` polls.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -129,12 +130,15 @@ pub fn run_with_report(
     }
     let Test { nodes, network, clients, steps, found, warnings, final_start, .. } = test;
     drop(nodes);
-    let (history, warnings, messages) = (clients.history, warnings.into_iter().collect(), network.traffic);
+    let history = clients.history;
+    let warnings = warnings.into_iter().collect();
+    let messages = network.traffic;
     let Failures { analysis: found, marks } = found;
     let mut report = analyze(options, Observed { history, final_start, steps, found, warnings, messages })?;
     report.violations = witness::violations(options, &report.results, &network, &clients.marks, &marks);
     let Report { results, nemesis, .. } = &mut report;
-    (results.peers, results.seconds) = (network.peers, network.emitter.now.as_secs_f64());
+    results.peers = network.peers;
+    results.seconds = network.emitter.now.as_secs_f64();
     for Step { time, action, .. } in nemesis.iter() {
         let timed = |fault: &Fault| Timed { at: Duration::from_nanos(*time), fault: fault.clone() };
         results.faults.extend(action.faults.iter().map(timed));
@@ -170,10 +174,11 @@ impl Test<'_> {
     /// Goes on calling for up to the recovery time, unless the last call has followed the last fault and succeeded. A
     /// real machine may just be slow, so nodes that stay silent get no verdict.
     fn await_recovery(&mut self) -> Result<(), Abort> {
-        let (operations, last_fault) = (&self.clients.history.operations, self.steps.last().map_or(0, |it| it.time));
+        let operations = &self.clients.history.operations;
+        let last_fault = self.steps.last().map_or(0, |step| step.time);
         let is_success = |operation: &Operation| operation.outcome == Outcome::Ok;
         if !operations.iter().any(is_success)
-            || operations.last().is_some_and(|it| is_success(it) && it.times[0] > last_fault)
+            || operations.last().is_some_and(|operation| is_success(operation) && operation.times[0] > last_fault)
         {
             return Ok(());
         }
@@ -194,12 +199,14 @@ impl Test<'_> {
     /// Performs the final reads, retrying failed ones for up to the recovery time.
     fn read_all_nodes(&mut self) -> Result<(), Abort> {
         self.final_start = Some(self.clients.history.operations.len());
-        let (began, all) = (self.now(), (0..self.nodes.len()).collect::<Vec<_>>());
+        let began = self.now();
+        let all = (0..self.nodes.len()).collect::<Vec<_>>();
         let mut unread = all.clone();
         loop {
             self.clients.finalize(&unread, &mut self.network);
             self.run(Duration::MAX, |test| test.clients.is_idle())?;
-            let (history, elapsed) = (&self.clients.history, self.now().since(began));
+            let history = &self.clients.history;
+            let elapsed = self.now().since(began);
             let Self { options, final_start, .. } = *self;
             unread = Evidence { options, operations: &history.operations, final_start, steps: &self.steps }.unread();
             if options.workload == Workload::Kafka && elapsed < FINAL_POLLS && kafka::has_unseen(history) {
@@ -222,7 +229,8 @@ impl Test<'_> {
     }
 
     fn set_up(&mut self, index: usize, client: usize, kind: &'static str, mut body: Value) {
-        (self.setups[index], body["type"]) = (Some(kind), kind.into());
+        self.setups[index] = Some(kind);
+        body["type"] = kind.into();
         // Ignore send errors: the request will time out.
         _ = self.network.send(client, index, body.to_string());
     }
@@ -259,7 +267,8 @@ impl Test<'_> {
 
     /// Runs the event loop for `duration`, or until `is_over` holds.
     fn run(&mut self, duration: Duration, is_over: impl Fn(&Self) -> bool) -> Result<(), Abort> {
-        let (end, mut tick) = (self.now() + duration, self.now() + TICK);
+        let end = self.now() + duration;
+        let mut tick = self.now() + TICK;
         while !is_over(self) && self.now() < end {
             let due = [self.network.next_arrival(), self.clients.due(), self.nemesis.due()];
             self.read(due.into_iter().flatten().fold(end.min(tick), Instant::min))?;
@@ -283,9 +292,10 @@ impl Test<'_> {
             .nodes
             .iter()
             .enumerate()
-            .flat_map(|(index, node)| node.iter().flat_map(Node::pipes).map(move |it| (index, it)));
+            .flat_map(|(index, node)| node.iter().flat_map(Node::pipes).map(move |pipe| (index, pipe)));
         let are_ready = ready(pipes.clone().map(|(_, pipe)| pipe), timeout);
-        let indexes: Vec<usize> = pipes.zip(are_ready).filter(|(_, is_ready)| *is_ready).map(|(it, _)| it.0).collect();
+        let indexes: Vec<usize> =
+            pipes.zip(are_ready).filter(|(_, is_ready)| *is_ready).map(|(polled, _)| polled.0).collect();
         self.network.emitter.tick();
         indexes.into_iter().try_for_each(|index| self.read_node(index))
     }
@@ -299,7 +309,8 @@ impl Test<'_> {
             if let Err(why) = self.network.send_line(line)
                 && !line.is_empty()
             {
-                let (name, line) = (&self.options.nodes[index], excerpt(&String::from_utf8_lossy(line)));
+                let name = &self.options.nodes[index];
+                let line = excerpt(&String::from_utf8_lossy(line));
                 let text = format!("line {number} from node {name} {why}: {}", line.replace(char::is_control, "�"));
                 let mark = witness::note(&mut self.network.emitter, index as u32 + 1, Kind::Note, &text);
                 self.found.report("bad-output", mark, self.clients.in_flight_at(index), text);
@@ -348,7 +359,8 @@ impl Test<'_> {
             }),
         };
         if let Err(why) = handled {
-            let (name, body) = (self.network.name(packet.from), excerpt(&packet.body));
+            let name = self.network.name(packet.from);
+            let body = excerpt(&packet.body);
             let text = format!("a reply from node {name} {why}: {body}");
             let peer = self.network.peer(packet.from);
             let mark = witness::note(&mut self.network.emitter, peer, Kind::Note, &text);
@@ -359,8 +371,8 @@ impl Test<'_> {
 
     fn check_fields(&mut self, reply: &Datum) {
         for field in workloads::unknown_fields(self.options.workload, reply) {
-            let (kind, field) =
-                (reply.get("type").and_then(Datum::text).unwrap_or_default(), Datum::from(field).brief());
+            let kind = reply.get("type").and_then(Datum::text).unwrap_or_default();
+            let field = Datum::from(field).brief();
             self.warn(format!("{kind} has the unknown field {field}; Maelstrom rejects such a reply"));
         }
     }
@@ -377,7 +389,8 @@ impl Test<'_> {
 
     fn continue_setup(&mut self, index: usize, client: usize, reply: &Datum) -> Result<(), String> {
         let Some(asked) = self.setups[index] else { return Ok(()) };
-        let (id, answered) = (if asked == "init" { 1 } else { 2 }, reply.get("in_reply_to").and_then(Datum::int));
+        let id = if asked == "init" { 1 } else { 2 };
+        let answered = reply.get("in_reply_to").and_then(Datum::int);
         if answered.is_some_and(|answered| answered < id) {
             return Ok(());
         }
@@ -431,7 +444,8 @@ impl Test<'_> {
                 self.network.cut.extend(pairs);
             }
             Fault::Crash { peers } => indexes(peers).for_each(|index| {
-                (self.nodes[index], self.setups[index]) = (None, None);
+                self.nodes[index] = None;
+                self.setups[index] = None;
                 self.network.emitter.note(index as u32 + 1, Kind::Crashed, "killed by the nemesis");
             }),
             Fault::Restart { peers, .. } => {

@@ -100,7 +100,8 @@ impl Replica {
     fn merge(&mut self, other: &mut Self) {
         self.clock = self.clock.max(other.clock);
         for key in other.changed.drain(..) {
-            let (theirs, ours) = (&other.values[&key], self.values.entry(key).or_default());
+            let theirs = &other.values[&key];
+            let ours = self.values.entry(key).or_default();
             if theirs > ours {
                 ours.clone_from(theirs);
             }

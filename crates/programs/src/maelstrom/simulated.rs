@@ -1,4 +1,4 @@
-//! Maelstrom's clients and services in virtual time, for [supervised](crate::supervised) nodes.
+//! Maelstrom's clients and services in virtual time, for [supervised](rumormill_supervisor) nodes.
 //!
 //! As in Maelstrom, no fault comes between a node and its clients or the services. So they are no peers: each node's
 //! peer plays its own clients, and all share the services.
@@ -7,18 +7,20 @@ mod history;
 mod node;
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
 
+use rumormill_core::facts::ClientCall;
+use rumormill_core::property::Property;
 use rumormill_core::{Duration, Rng};
+use rumormill_supervisor::{Deployment, NodeCluster, NodeTest, Role, Supervised};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::network::{kind_of, parse_line};
 use super::services::Services;
 use super::workloads::Generator;
 use super::{Distribution, NODES_MAX, Options, Topology, Workload};
-pub(crate) use node::Node;
-pub use node::NodeTimer;
+use node::Node;
 
 /// The arguments of `maelstrom(..)`. Times are in seconds.
 #[derive(Deserialize)]
@@ -40,39 +42,42 @@ struct Arguments {
     may_die: bool,
 }
 
-pub(crate) struct Settings {
+struct Settings {
     /// Only the options of the workload have a meaning.
     options: Options,
     final_reads_at: Duration,
-    pub think_time: Option<Duration>,
-    pub has_power_cuts: bool,
-    pub may_die: bool,
+    think_time: Option<Duration>,
+    has_power_cuts: bool,
+    may_die: bool,
 }
 
 fn named<T: Copy>(all: &[(&str, T)], name: &str) -> Result<T, String> {
-    let names = || all.iter().map(|it| it.0).collect::<Vec<_>>().join(", ");
-    all.iter().find(|it| it.0 == name).map(|it| it.1).ok_or_else(|| format!("{name:?} is not one of {}", names()))
+    let names = || all.iter().map(|&(name, _)| name).collect::<Vec<_>>().join(", ");
+    all.iter()
+        .find(|(known, _)| *known == name)
+        .map(|&(_, value)| value)
+        .ok_or_else(|| format!("{name:?} is not one of {}", names()))
 }
 
 impl Settings {
     pub fn read(arguments: serde_json::Value) -> Result<Self, String> {
-        let it: Arguments = serde_json::from_value(arguments).map_err(|error| error.to_string())?;
-        let time = |seconds| Duration::try_from_secs_f64(seconds).ok().filter(|it| it.as_secs() < 1 << 32);
+        let given: Arguments = serde_json::from_value(arguments).map_err(|error| error.to_string())?;
+        let time = |seconds| Duration::try_from_secs_f64(seconds).ok().filter(|time| time.as_secs() < 1 << 32);
         let time = |seconds| time(seconds).ok_or(format!("{seconds} is not a number of seconds"));
         let count = |name, given: Option<u32>, default| match given.unwrap_or(default) {
             count @ 1..=100_000 => Ok(count),
             _ => Err(format!("{name} must be from 1 to 100000")),
         };
-        let models = it.consistency_models.unwrap_or_else(|| vec!["strict-serializable".into()]);
+        let models = given.consistency_models.unwrap_or_else(|| vec!["strict-serializable".into()]);
         let options = Options {
-            workload: named(Workload::ALL, &it.workload)?,
-            nodes: it.nodes.unwrap_or_else(|| (0..NODES_MAX).map(|index| format!("n{index}")).collect()),
-            topology: named(Topology::ALL, it.topology.as_deref().unwrap_or("grid"))?,
+            workload: named(Workload::ALL, &given.workload)?,
+            nodes: given.nodes.unwrap_or_else(|| (0..NODES_MAX).map(|index| format!("n{index}")).collect()),
+            topology: named(Topology::ALL, given.topology.as_deref().unwrap_or("grid"))?,
             consistency: models.iter().map(|name| name.parse()).collect::<Result<_, _>>()?,
-            availability: it.availability,
-            key_count: Some(count("key_count", it.key_count, 10)?),
-            max_txn_length: count("max_txn_length", it.max_txn_length, 4)?,
-            max_writes_per_key: count("max_writes_per_key", it.max_writes_per_key, 16)?,
+            availability: given.availability,
+            key_count: Some(count("key_count", given.key_count, 10)?),
+            max_txn_length: count("max_txn_length", given.max_txn_length, 4)?,
+            max_writes_per_key: count("max_writes_per_key", given.max_writes_per_key, 16)?,
             command: Vec::new(),
             time_limit: Duration::ZERO,
             recovery_time: Duration::ZERO,
@@ -89,23 +94,62 @@ impl Settings {
         };
         Ok(Self {
             options,
-            final_reads_at: time(it.final_reads_at)?,
-            think_time: it.think_time.map(time).transpose()?,
-            has_power_cuts: it.power_cuts,
-            may_die: it.may_die,
+            final_reads_at: time(given.final_reads_at)?,
+            think_time: given.think_time.map(time).transpose()?,
+            has_power_cuts: given.power_cuts,
+            may_die: given.may_die,
         })
     }
+}
 
-    /// Returns the time of the workload's own final reads, if it has any.
-    pub fn final_reads_at(&self) -> Option<Duration> {
+impl NodeTest for Settings {
+    fn final_reads_at(&self) -> Option<Duration> {
         self.options.workload.has_final_reads().then_some(self.final_reads_at)
     }
 
-    /// Returns the names of the first nodes.
-    pub fn names(&self, count: usize) -> Result<Vec<String>, String> {
+    fn names(&self, count: usize) -> Result<Vec<String>, String> {
         let nodes = &self.options.nodes;
         nodes.get(..count).map(Vec::from).ok_or_else(|| format!("must be at most {}, the number of names", nodes.len()))
     }
+
+    fn may_die(&self) -> bool {
+        self.may_die
+    }
+
+    fn has_power_cuts(&self) -> bool {
+        self.has_power_cuts
+    }
+
+    fn think_time(&self) -> Option<Duration> {
+        self.think_time
+    }
+
+    fn history_check(&self) -> Property<Supervised> {
+        self.property()
+    }
+
+    fn cluster(&self, names: Vec<String>) -> Arc<dyn NodeCluster> {
+        Arc::new(Cluster {
+            options: with_nodes(&self.options, names),
+            final_reads_at: self.final_reads_at,
+            services: Mutex::default(),
+            owners: Mutex::default(),
+        })
+    }
+}
+
+/// Reads the arguments of `maelstrom(..)`.
+///
+/// # Errors
+/// When they are invalid.
+pub fn deploy(
+    command: Vec<String>,
+    arguments: serde_json::Value,
+    folder: &Path,
+    timeout: Duration,
+) -> Result<Arc<Deployment>, String> {
+    let settings = Settings::read(arguments).map_err(|why| format!("maelstrom: {why}"))?;
+    Ok(Deployment::of_nodes(command, Box::new(settings), folder, timeout).into())
 }
 
 /// Returns the options for these nodes, with one group of `lin-kv` clients.
@@ -113,14 +157,8 @@ fn with_nodes(options: &Options, nodes: Vec<String>) -> Options {
     Options { concurrency: 2 * nodes.len(), nodes, ..options.clone() }
 }
 
-/// Returns the type and the body of a line that has been routed.
-pub(crate) fn describe(line: &str) -> (String, &str) {
-    let body = parse_line(line.as_bytes()).map_or(line, |(.., body)| body);
-    (kind_of(body), body)
-}
-
 /// What the nodes of a run share.
-pub(crate) struct Cluster {
+struct Cluster {
     options: Options,
     final_reads_at: Duration,
     services: Mutex<Services>,
@@ -128,18 +166,13 @@ pub(crate) struct Cluster {
     owners: Mutex<BTreeMap<u64, u32>>,
 }
 
-impl Cluster {
-    pub fn new(settings: &Settings, nodes: Vec<String>) -> Self {
-        Self {
-            options: with_nodes(&settings.options, nodes),
-            final_reads_at: settings.final_reads_at,
-            services: Mutex::default(),
-            owners: Mutex::default(),
-        }
+impl NodeCluster for Cluster {
+    fn role(self: Arc<Self>, number: u32) -> Box<dyn Role> {
+        Box::new(Node::new(self, number))
     }
 
-    pub fn draw(&self, rng: &mut Rng, id: u64) -> String {
+    fn draw(&self, rng: &mut Rng, id: u64) -> String {
         let (f, value) = Generator::draw_alone(&self.options, rng, id);
-        format!("#{id} {}", json!({ "f": f, "value": value }))
+        ClientCall { id, operation: json!({ "f": f, "value": value }) }.to_string()
     }
 }

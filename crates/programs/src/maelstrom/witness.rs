@@ -48,7 +48,9 @@ pub(super) fn record(network: &mut Network<'_>, client: usize, workload: Workloa
     };
     let peer = network.peer(client);
     let event = network.emitter.emit(peer, Kind::Note, |event| {
-        (event.name, event.value, event.text) = (name.into(), operation.id, text);
+        event.name = name.into();
+        event.value = operation.id;
+        event.text = text;
     });
     (network.emitter.now, event)
 }
@@ -79,7 +81,8 @@ pub(super) fn violations(
 ) -> Vec<Violation> {
     let describe = |&index: &usize| {
         let operation = &results.history.operations[index];
-        let (client, node) = (network.peer_name(operations[index].1.peerid()), options.node_of(operation.process));
+        let client = network.peer_name(operations[index].1.peerid());
+        let node = options.node_of(operation.process);
         format!("#{} {} from {client} to {}", operation.id, operation.f, options.nodes[node])
     };
     let violation = |anomaly: &Anomaly| {

@@ -8,6 +8,12 @@ use serde_json::{Value, json};
 
 use super::{Options, Workload};
 
+/// The chance that a call is a read.
+const READ_CHANCE: f64 = 0.5;
+
+/// The chance that a step of a transaction is a read.
+const READ_STEP_CHANCE: f64 = 0.5;
+
 /// A `lin-kv` key is replaced once this many client processes or operations have used it, which bounds the
 /// linearizability checker's search.
 const PROCESSES_PER_KEY: usize = 20;
@@ -51,8 +57,10 @@ impl<'a> Generator<'a> {
     pub(super) fn draw_alone(options: &Options, rng: &mut Rng, id: u64) -> Call {
         let period = 2 * u64::from(options.max_writes_per_key);
         let options = Options { seed: rng.next_u64(), max_writes_per_key: u32::MAX, ..options.clone() };
-        let (mut generator, worker) = (Generator::new(&options), rng.below(options.workers() as u64) as usize);
-        let (count, written) = (generator.keys.len() as i64, (id as u32).wrapping_mul(options.max_txn_length));
+        let mut generator = Generator::new(&options);
+        let worker = rng.below(options.workers() as u64) as usize;
+        let count = generator.keys.len() as i64;
+        let written = (id as u32).wrapping_mul(options.max_txn_length);
         generator.next = id as i64;
         for (key, writes) in &mut generator.keys {
             (*key, *writes) = match options.workload {
@@ -93,7 +101,7 @@ impl<'a> Generator<'a> {
     }
 
     pub(super) fn draw(&mut self, worker: usize) -> Call {
-        let is_read = self.rng.chance(0.5);
+        let is_read = self.rng.chance(READ_CHANCE);
         let workload = self.options.workload;
         match workload {
             Workload::Echo => ("echo", Datum::Text(format!("Please echo {}", self.below(128)).into())),
@@ -103,8 +111,11 @@ impl<'a> Generator<'a> {
                 let write = if self.options.workload == Workload::ListAppend { "append" } else { "w" };
                 let steps = (0..=self.below(self.options.max_txn_length.into())).map(|_| {
                     let slot = self.slot();
-                    let (f, (key, value)) =
-                        if self.rng.chance(0.5) { ("r", (self.keys[slot].0, 0)) } else { (write, self.write()) };
+                    let (f, (key, value)) = if self.rng.chance(READ_STEP_CHANCE) {
+                        ("r", (self.keys[slot].0, 0))
+                    } else {
+                        (write, self.write())
+                    };
                     Datum::list([f.into(), key.into(), if f == write { value.into() } else { Datum::Nil }])
                 });
                 ("txn", Datum::list(steps))
@@ -131,7 +142,8 @@ impl<'a> Generator<'a> {
     /// of the workers only read.
     fn access(&mut self, worker: usize) -> Call {
         let size = 2 * self.options.nodes.len();
-        let (group, rank) = (worker / size, worker % size);
+        let group = worker / size;
+        let rank = worker % size;
         let (key, count) = self.keys[group];
         if count == OPERATIONS_PER_KEY
             || self.crashes.get(&key).is_some_and(|crashes| size + crashes > PROCESSES_PER_KEY)
@@ -141,7 +153,7 @@ impl<'a> Generator<'a> {
         self.keys[group].1 += 1;
         let is_whole = (group + 1) * size <= self.options.concurrency;
         let (f, value) = match self.below(3) {
-            _ if if is_whole { rank < size / 2 } else { self.rng.chance(0.5) } => ("read", Datum::Nil),
+            _ if if is_whole { rank < size / 2 } else { self.rng.chance(READ_CHANCE) } => ("read", Datum::Nil),
             0 => ("write", self.below(5).into()),
             _ => ("cas", Datum::list([self.below(5), self.below(5)])),
         };
@@ -214,7 +226,9 @@ pub(super) fn request(workload: Workload, (f, argument): &Call) -> Value {
         (_, "add") => json!({ "delta": argument }),
         (Workload::LinKv, "read") => json!({ "key": key }),
         (_, "write") => json!({ "key": key, "value": value }),
-        (_, "cas") => json!({ "key": key, "from": value.pair().map(|it| it.0), "to": value.pair().map(|it| it.1) }),
+        (_, "cas") => {
+            json!({ "key": key, "from": value.pair().map(|(from,_)| from), "to": value.pair().map(|(_,to)| to) })
+        }
         (_, "txn") => json!({ "txn": argument }),
         (_, "send") => json!({ "key": key, "msg": value }),
         (_, "poll") => json!({ "offsets": argument }),
@@ -267,7 +281,8 @@ pub(super) fn result(workload: Workload, f: &str, argument: &Datum, body: &Datum
         (Workload::LinKv, "read") => any("value").map(with_key),
         (_, "read") => integer("value"),
         (_, "txn") => field("txn", "the request's steps with their reads filled in", &|txn| {
-            let (asked, given) = (argument.items().unwrap_or_default(), txn.items().unwrap_or_default());
+            let asked = argument.items().unwrap_or_default();
+            let given = txn.items().unwrap_or_default();
             let fills = |(asked, given): (&Datum, &Datum)| match (asked.items(), given.items()) {
                 (Some([f, key, Datum::Nil]), Some([same_f, same_key, value])) => {
                     (f, key) == (same_f, same_key) && (workload == Workload::RwRegister || value.items().is_some())

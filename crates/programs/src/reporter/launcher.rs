@@ -126,7 +126,8 @@ impl<'a> Launcher<'a> {
     /// # Errors
     /// When the program cannot start.
     pub fn start(&mut self, number: u32) -> Result<(), String> {
-        let (peers, total) = (self.peers.len() as u64, self.peers.iter().map(|peer| peer.messages).sum());
+        let peers = self.peers.len() as u64;
+        let total = self.peers.iter().map(|peer| peer.messages).sum();
         let peer = &mut self.peers[number as usize - 1];
         let port = peer.listener.local_addr().map_err(|error| error.to_string())?.port();
         let mut command = self.invocation.to_command();
@@ -168,7 +169,10 @@ impl<'a> Launcher<'a> {
         if self.peers[number as usize - 1].process.take().is_some() {
             self.receive(number);
             let peer = &mut self.peers[number as usize - 1];
-            (peer.connections, peer.targets, peer.has_ended, peer.deadline) = Default::default();
+            peer.connections.clear();
+            peer.targets.clear();
+            peer.has_ended = false;
+            peer.deadline = None;
             self.emitter.note(number, kind, "");
         }
     }
@@ -183,7 +187,8 @@ impl<'a> Launcher<'a> {
             connections.chain([peer.listener.as_fd()]).map(move |socket| (number, socket))
         });
         let readable = ready(sockets.clone().map(|(_, socket)| (socket, PollFlags::IN)), timeout);
-        let numbers: Vec<u32> = sockets.zip(readable).filter(|(_, is_ready)| *is_ready).map(|(it, _)| it.0).collect();
+        let numbers: Vec<u32> =
+            sockets.zip(readable).filter(|(_, is_ready)| *is_ready).map(|(polled, _)| polled.0).collect();
         let now = self.emitter.tick();
         numbers.into_iter().for_each(|number| self.receive(number));
         for number in 1..=self.peers.len() as u32 {
@@ -292,10 +297,15 @@ impl<'a> Launcher<'a> {
         let mut totals = self.totals.clone();
         for peer in &self.peers {
             totals.pids.extend(peer.process.as_ref().map(|process| process.child.id()));
-            totals.done += u32::from(peer.has_ended);
+            if peer.has_ended {
+                totals.done += 1;
+            }
             for (name, is_met) in &peer.targets {
                 let (met, all) = totals.targets.entry(name.clone()).or_default();
-                (*met, *all) = (*met + u64::from(*is_met), *all + 1);
+                if *is_met {
+                    *met += 1;
+                }
+                *all += 1;
             }
         }
         totals

@@ -142,7 +142,8 @@ fn fields(text: &str) -> Result<Record, BadRecordKind> {
             Ok(Record::Message { from: number(from)?, to: number(to)?, community: (*community).into() })
         }
         ("CTM", [id, target, current, goal]) => {
-            let (id, target) = (number(id)?, (*target).into());
+            let id = number(id)?;
+            let target = (*target).into();
             Ok(Record::Target { id, target, current: count(current)?, goal: count(goal)? })
         }
         ("END", [id]) => Ok(Record::End { id: number(id)? }),
@@ -198,41 +199,43 @@ mod tests {
     #[test]
     fn out_of_range_progress_is_rejected() {
         let is_read = |value: u64| {
-            Parser::default().push(format!("CTM1,a,{value},1;").as_bytes()).into_iter().all(|it| it.is_ok())
+            Parser::default().push(format!("CTM1,a,{value},1;").as_bytes()).into_iter().all(|parsed| parsed.is_ok())
         };
         assert_eq!([(1 << 63) - 1, 1 << 63].map(is_read), [true, false]);
     }
 
     proptest! {
-        #[test]
-        fn records_are_independent_of_chunk_boundaries(
-            records in proptest::collection::vec(record(), 0..20),
-            cuts in proptest::collection::vec(1..40_usize, 1..100),
-        ) {
-            let bytes: String = records.iter().map(text).collect();
-            let (mut parser, mut rest, mut found) = (Parser::default(), bytes.as_bytes(), Vec::new());
-            for cut in cuts.into_iter().cycle() {
-                if rest.is_empty() {
-                    break;
+            #[test]
+            fn records_are_independent_of_chunk_boundaries(
+                records in proptest::collection::vec(record(), 0..20),
+                cuts in proptest::collection::vec(1..40_usize, 1..100),
+            ) {
+                let bytes: String = records.iter().map(text).collect();
+    let mut parser = Parser::default();
+    let mut rest = bytes.as_bytes();
+    let mut found = Vec::new();
+                for cut in cuts.into_iter().cycle() {
+                    if rest.is_empty() {
+                        break;
+                    }
+                    let (chunk, later) = rest.split_at(cut.min(rest.len()));
+                    found.extend(parser.push(chunk));
+                    rest = later;
                 }
-                let (chunk, later) = rest.split_at(cut.min(rest.len()));
-                found.extend(parser.push(chunk));
-                rest = later;
+                let found: Vec<Record> = found.into_iter().map(|record| record.unwrap()).collect();
+                prop_assert_eq!(found, records);
             }
-            let found: Vec<Record> = found.into_iter().map(|record| record.unwrap()).collect();
-            prop_assert_eq!(found, records);
-        }
 
-        #[test]
-        fn arbitrary_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..10_000)) {
-            fuzz_reporter(&bytes);
-        }
+            #[test]
+            fn arbitrary_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..10_000)) {
+                fuzz_reporter(&bytes);
+            }
 
-        #[test]
-        fn nearly_valid_records_never_panic(text in "\\PC{0,3}(CON|COM|CTM|END|[0-9]{1,30}|,|;|-| |\n){0,60}") {
-            fuzz_reporter(text.as_bytes());
+            #[test]
+            fn nearly_valid_records_never_panic(text in "\\PC{0,3}(CON|COM|CTM|END|[0-9]{1,30}|,|;|-| |\n){0,60}") {
+                fuzz_reporter(text.as_bytes());
+            }
         }
-    }
 
     #[test]
     fn malformed_records_are_classified_and_skipped() {

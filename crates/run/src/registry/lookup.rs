@@ -31,12 +31,21 @@ impl Registry {
     pub(super) fn load(&self, program: Program) -> Found {
         let program = crate::cluster::localized(program);
         self.programs.lock().unwrap_or_else(PoisonError::into_inner).insert(program.name.clone(), program.clone());
+        let name = program.name.clone();
         let protocol = program::load(program, self.snapshot_memory, self.note).map_err(Problem::new)?;
-        let mut warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
-        for warning in protocol.warnings().iter().filter(|warning| warned.insert(warning.to_string())) {
+        let mut warnings = self.warnings.lock().unwrap_or_else(PoisonError::into_inner);
+        let reported = warnings.insert(name, protocol.warnings().into()).unwrap_or_default();
+        for warning in protocol.warnings().iter().filter(|warning| !reported.contains(warning)) {
             self.warn.iter().for_each(|warn| warn(warning));
         }
         Ok(protocol)
+    }
+
+    /// Returns the warnings of an experiment's program, from when that was last loaded.
+    #[must_use]
+    pub fn warnings_of(&self, experiment: &Experiment) -> Vec<String> {
+        let warnings = self.warnings.lock().unwrap_or_else(PoisonError::into_inner);
+        warnings.get(&experiment.protocol).cloned().unwrap_or_default()
     }
 
     fn named(&self, name: &str, advice: String) -> Found {
@@ -89,7 +98,8 @@ impl Workbench {
         let files =
             entries.into_iter().filter_map(|entry| entry.experiment.ok()).filter(|file| file.protocol == protocol);
         let loaded = self.registry.programs.lock().unwrap_or_else(PoisonError::into_inner).get(protocol).cloned();
-        files.filter_map(|file| file.program()).chain(loaded).next().map(Some).ok_or_else(|| {
+        let programs = files.filter_map(|file| file.isolated_as_in(source).ok()?.program());
+        programs.chain(loaded).next().map(Some).ok_or_else(|| {
             Problem::new(format!(
                 "no known experiment file names the program {protocol}, and a recorded run cannot start one"
             ))

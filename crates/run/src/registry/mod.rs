@@ -7,7 +7,7 @@ mod program;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod supervised;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
@@ -34,9 +34,10 @@ pub struct Registry {
     protocols: BTreeMap<&'static str, Arc<dyn Runnable>>,
     /// The external programs that this process has loaded from experiment files.
     programs: Arc<Mutex<BTreeMap<String, Program>>>,
-    /// The callback for warnings from external programs. `warned` deduplicates them.
+    /// The callback for warnings from external programs.
     warn: Option<fn(&str)>,
-    warned: Arc<Mutex<BTreeSet<String>>>,
+    /// Those that each program had when it was last loaded.
+    warnings: Arc<Mutex<BTreeMap<String, Vec<String>>>>,
     /// The callback for what a long search has to say before its end.
     pub(crate) note: Option<fn(&str)>,
     snapshot_memory: Option<u64>,

@@ -11,7 +11,7 @@ use rumormill_core::trace::{EventId, Sink};
 use rumormill_core::{Instant, Launch, ParameterError, Parameters, Rng, Value, Wire};
 use rumormill_experiment::{Program, ProgramKind};
 use rumormill_net::{Assignment, PeerError};
-use rumormill_programs::lock_step::{Config, Host, Message, Remote, TIMEOUT};
+use rumormill_programs::lock_step::{ChildPool, Config, Message, Remote, TIMEOUT};
 use rumormill_programs::{Invocation, SNAPSHOT_BYTES, python};
 use rumormill_sim::search::Subject;
 use rumormill_sim::{Checks, Retrace, Settings, SettingsError, Simulation, catch_panic};
@@ -31,7 +31,7 @@ const STATE_BYTES: usize = 1_000;
 struct External {
     program: Program,
     /// The lock-step host, or `None` for a program that manages its own sockets.
-    host: Option<Arc<Host>>,
+    host: Option<Arc<ChildPool>>,
 }
 
 /// Leaves most of the memory to the runs themselves.
@@ -65,8 +65,8 @@ pub(super) fn load(
     };
     let timeout = timeout.unwrap_or(TIMEOUT);
     let host = invocation.map(|invocation| match program.arguments.get(Program::ISOLATE) {
-        Some(_) => Host::start_isolated(invocation, timeout, snapshot_memory),
-        None => Host::start(invocation, timeout),
+        Some(_) => ChildPool::start_isolated(invocation, timeout, snapshot_memory),
+        None => ChildPool::start(invocation, timeout),
     });
     let host = host.transpose()?;
     Ok(Arc::new(External { program, host }))
@@ -85,7 +85,7 @@ impl External {
     }
 
     fn all(&self) -> Vec<Property<Remote>> {
-        let mut all = checks::all(self.host.iter().flat_map(Host::properties).collect());
+        let mut all = checks::all(self.host.iter().flat_map(ChildPool::properties).collect());
         // Programs with their own sockets do not report deliveries, so runtime properties cannot be checked.
         all.retain(|property| self.host.is_some() || !RUNTIME_PROPERTIES.contains(&property.name));
         all
@@ -93,9 +93,9 @@ impl External {
 
     /// For a Python protocol, replaces advice about Rust's `Launch` trait with its Python equivalent.
     fn with_python_advice(&self, mut error: SettingsError) -> SettingsError {
-        if let SettingsError::Value { why, .. } = &mut error
+        if error.lacks_operations()
+            && let SettingsError::Value { why, .. } = &mut error
             && self.program.kind == ProgramKind::Python
-            && why.contains("Launch::")
         {
             let handler = if self.may_have_machines() {
                 "a Host with the method call(self, f, value)"

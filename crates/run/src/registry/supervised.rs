@@ -15,12 +15,12 @@ use rumormill_images::Cache;
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::inquiry::{Answer, Inquiry};
 use rumormill_programs::lock_step::{TIMEOUT, intern};
-use rumormill_programs::supervised::{
-    Config, Environment, Message, Programs, Seen, Supervised, await_last_entry, await_ready, inquire, share_start,
-};
 use rumormill_sim::search::{Subject, shell_word};
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
+use rumormill_supervisor::{
+    Config, Deployment, Environment, Message, Seen, Supervised, await_last_entry, await_ready, inquire, share_start,
+};
 use serde_json::json;
 
 use super::{BoxedSink, Checked, PropertyLine, Runnable, SimulateError, Simulated, checks};
@@ -42,7 +42,7 @@ const STATE_BYTES: usize = 10 << 20;
 struct Entry {
     /// The program as a failure is saved with it.
     program: Program,
-    programs: Arc<Programs>,
+    programs: Arc<Deployment>,
     /// How the executables and the environment differ from the saved ones.
     changes: Vec<String>,
     warnings: Vec<String>,
@@ -76,8 +76,8 @@ pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str))
     let mut read = |program: &Program, environment: &Environment| {
         let (arguments, timeout) = (program.arguments.clone().into(), program.timeout.unwrap_or(TIMEOUT));
         let mut programs = match program.kind {
-            ProgramKind::Servers => Programs::servers_with_images(arguments, &program.folder, timeout, &mut open),
-            _ => Programs::maelstrom(program.command.clone(), arguments, &program.folder, timeout),
+            ProgramKind::Servers => Deployment::servers(arguments, &program.folder, timeout, &mut open),
+            _ => rumormill_programs::maelstrom::deploy(program.command.clone(), arguments, &program.folder, timeout),
         }?;
         if let Some(programs) = Arc::get_mut(&mut programs) {
             programs.inherit(environment.clone());
@@ -123,7 +123,7 @@ pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str))
 }
 
 /// A command loads its experiment several times. The trial runs again only if the services or their files have changed.
-fn try_out(program: &Program, programs: &Arc<Programs>, note: fn(&str)) -> Seen {
+fn try_out(program: &Program, programs: &Arc<Deployment>, note: fn(&str)) -> Seen {
     static TRIALS: Mutex<BTreeMap<String, Seen>> = Mutex::new(BTreeMap::new());
     let inputs = json!([program.arguments, programs.hashes()]).to_string();
     let mut trials = TRIALS.lock().unwrap_or_else(PoisonError::into_inner);

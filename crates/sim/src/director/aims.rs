@@ -9,32 +9,56 @@ use std::time::Duration;
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::SiteKind::{BeforeSend, BeforeSync, Metadata, Open, Send, Write};
+use rumormill_core::facts::Site;
 use rumormill_core::plan::{FaultKind, Hazards, Nemesis, SiteSet, Strike, Tactic};
 use rumormill_core::time::nanos;
 
 use super::campaign::{
-    Aim, CRASH_PARTS, Campaign, FREEZE_FOR_CRASH, LASTING, LEEWAY, MILLISECOND, draw_around, draw_damage,
+    Aim, CRASH_PARTS, CRASH_POINTS, Campaign, FREEZE_FOR_CRASH, LEEWAY, MILLISECOND, draw_around, draw_damage,
 };
 use super::outage::{Outage, SERVERS_MIN, draw_absence};
 use super::survey::Chosen;
 use super::swarm::{Action, Injection};
-use super::{log_uniform, pick};
+use crate::draws::{log_uniform, pick};
+use crate::steering::Aimed;
 use bridge::Bridge;
+
 pub(crate) use lone::Lone;
+
+/// The probabilities of the draws in this file.
+mod odds {
+    /// Another host goes down with the one that was struck. Each strike picks one.
+    pub const OTHERS_CRASH: [f64; 5] = [0.0, 0.0, 0.0, 0.5, 1.0];
+    /// Hung syncs spare one server.
+    pub const SPARED_SERVER: f64 = 0.8;
+    /// Stalls come on top of the other campaigns.
+    pub const EXTRA_STALL: f64 = 0.3;
+    /// The campaigns are a run's only faults.
+    pub const ALONE: f64 = 0.6;
+    /// The other threads go on before the crash at a crash point.
+    pub const REPRIEVE: f64 = 0.3;
+    /// A paused server gets no calls.
+    pub const TURN_AWAY: f64 = 0.5;
+    /// A restart follows the stall at a function.
+    pub const RESTART_AFTER_STALL: f64 = 0.7;
+    /// A server is switched off after a chosen sync has failed.
+    pub const SWITCH_OFF_AT_POINT: f64 = 0.5;
+    /// All servers crash once more, late in a branch.
+    pub const LATE_BLACKOUT: f64 = 0.4;
+    /// A server is switched off after a campaign has failed its sync.
+    pub const SWITCH_OFF: f64 = 0.3;
+    /// One server comes back late from a blackout.
+    pub const LATE_RETURN: f64 = 0.8;
+    /// A crashed server comes back at once.
+    pub const REBOOT: f64 = 0.4;
+    /// All servers crash late in a run with campaigns.
+    pub const BLACKOUT: f64 = 0.15;
+    /// The same with errors of the disk, which show only then.
+    pub const BLACKOUT_AFTER_ERRORS: f64 = 0.8;
+}
 
 /// The wait at a late point lasts between these parts of the nemesis's duration, which is meant to be longer than a timeout or a batch.
 const PAUSE_PARTS: (u64, u64) = (5, 2);
-
-/// The decision to strike at a visit.
-#[derive(Clone, Copy)]
-pub(crate) struct Aimed {
-    pub(crate) strike: Strike,
-    /// A time since which no host has come to the site.
-    pub(crate) armed_at: u64,
-    /// The salt of the nemesis that has decided, and the index of its campaign. A search's choice has none.
-    campaign: Option<(u64, usize)>,
-}
 
 /// The campaigns of one run or branch.
 #[derive(Clone, Default)]
@@ -114,7 +138,7 @@ impl Targets {
     fn draw_campaign(&self, rng: &mut Rng, aim: Aim, window: &Range<u64>, duration: u64) -> Campaign {
         let mut servers = if aim == Aim::Damage { self.fragile.clone() } else { self.victims.clone() };
         // One server then has on its disk what the others have only in their memories.
-        if aim == Aim::HungSync && servers.len() > 1 && rng.chance(0.8) {
+        if aim == Aim::HungSync && servers.len() > 1 && rng.chance(odds::SPARED_SERVER) {
             servers.remove(rng.below(servers.len() as u64) as usize);
         }
         Campaign::draw(rng, aim, servers, window, duration)
@@ -143,7 +167,7 @@ impl Aims {
         let mut chosen: Vec<Aim> = (0..count).filter_map(|_| rng.choose(&allowed).copied()).collect();
         // Stalls hide no other fault, so they also come on top.
         let extra = pick(rng, [Aim::StallAtCall, Aim::StallAtFunction]);
-        if count > 0 && allowed.contains(&extra) && rng.chance(0.3) {
+        if count > 0 && allowed.contains(&extra) && rng.chance(odds::EXTRA_STALL) {
             chosen.push(extra);
         }
         let may_crash = may_crash(&nemesis.kinds);
@@ -164,7 +188,7 @@ impl Aims {
         let mut aims = Self {
             campaigns: chosen.iter().map(|aim| targets.draw_campaign(rng, *aim, &window, duration)).collect(),
             bridge: None,
-            is_alone: !chosen.is_empty() && rng.chance(0.6),
+            is_alone: !chosen.is_empty() && rng.chance(odds::ALONE),
             planned: Vec::new(),
             fallback: None,
             surveyed: targets.aims_of_branches(&nemesis.kinds).chain(allowed).filter(is_surveyed).collect(),
@@ -180,7 +204,7 @@ impl Aims {
             salt: rng.next_u64(),
         };
         let has_disk_errors = chosen.iter().any(|aim| matches!(aim, Aim::FailedSync | Aim::FullDisk));
-        let blackout_chance = if has_disk_errors { 0.8 } else { 0.15 };
+        let blackout_chance = if has_disk_errors { odds::BLACKOUT_AFTER_ERRORS } else { odds::BLACKOUT };
         if may_crash && !chosen.is_empty() && rng.chance(blackout_chance) {
             aims.plan_blackout(late_in(rng, &window));
         } else if may_crash && !window.is_empty() {
@@ -200,7 +224,8 @@ impl Aims {
     fn plan_outage(&mut self, rng: &mut Rng, outage: Outage) {
         self.planned.extend(outage.crashes);
         if outage.crashes_in_recovery {
-            let (aim, recovery) = (Aim::CrashInRecovery(outage.server), outage.from..self.end);
+            let aim = Aim::CrashInRecovery(outage.server);
+            let recovery = outage.from..self.end;
             self.campaigns.push(Campaign::draw(rng, aim, vec![outage.server], &recovery, self.duration));
         }
     }
@@ -224,19 +249,10 @@ impl Aims {
 
     /// Returns the aims of a host's crash points, each with its sites.
     pub(super) fn surveyed(&self, time: u64, peer: u32) -> impl Iterator<Item = (Aim, SiteSet)> {
-        let aims = [
-            (Aim::Crash, LASTING[0]),
-            (Aim::FailedSync, &[BeforeSync]),
-            (Aim::FullDisk, &[Metadata]),
-            (Aim::Pause, &[BeforeSend, Send]),
-            (Aim::HungSync, &[BeforeSync]),
-            (Aim::StalledSync, &[BeforeSync]),
-            (Aim::Damage, &[Open]),
-            (Aim::HastySend, &[Send, Write, Metadata, BeforeSync]),
-        ];
         let targets = |aim: Aim| if aim == Aim::Damage { &self.fragile } else { &self.victims };
-        let allowed =
-            aims.into_iter().filter(move |(aim, _)| self.surveyed.contains(aim) && targets(*aim).contains(&peer));
+        let allowed = CRASH_POINTS
+            .into_iter()
+            .filter(move |(aim, _)| self.surveyed.contains(aim) && targets(*aim).contains(&peer));
         let takes_long = |aim: Aim| aim.is_pause() || aim == Aim::HastySend;
         let possible = allowed.filter(move |(aim, _)| self.has_time_to_pause(time) || !takes_long(*aim));
         possible.map(|(aim, kinds)| (aim, SiteSet::new(kinds, u64::MAX)))
@@ -244,8 +260,9 @@ impl Aims {
 
     /// Whether a search may lengthen this strike. Functions are too dear to watch, so only those with a stall are points.
     pub(super) fn may_lengthen(&self, time: u64, aimed: Aimed) -> bool {
-        let campaign = aimed.campaign.filter(|(salt, _)| *salt == self.salt).and_then(|(_, it)| self.campaigns.get(it));
-        campaign.is_some_and(|it| it.aim == Aim::StallAtFunction && self.surveyed.contains(&it.aim))
+        let campaign =
+            aimed.campaign.filter(|(salt, _)| *salt == self.salt).and_then(|(_, index)| self.campaigns.get(index));
+        campaign.is_some_and(|campaign| campaign.aim == Aim::StallAtFunction && self.surveyed.contains(&campaign.aim))
             && self.has_time_to_pause(time)
     }
 
@@ -258,7 +275,7 @@ impl Aims {
         let rng = &mut Rng::new(hash(&("reprieve", variant)));
         let (shortest, longest) = match point.aim {
             aim if aim.is_pause() => PAUSE_PARTS,
-            Aim::Crash if self.may_stall && rng.chance(0.3) => (20, 2),
+            Aim::Crash if self.may_stall && rng.chance(odds::REPRIEVE) => (20, 2),
             _ => return 0,
         };
         let time_left = self.end.saturating_sub(point.time + 2 * LEEWAY);
@@ -291,11 +308,12 @@ impl Aims {
 
     /// Replaces the campaigns by what follows the strike at a crash point.
     pub(super) fn follow(&mut self, rng: &mut Rng, chosen: &Chosen) {
-        let (point, time) = (&chosen.point, chosen.point.time + self.reprieve(chosen));
+        let point = &chosen.point;
+        let time = chosen.point.time + self.reprieve(chosen);
         self.cease();
         self.salt = rng.next_u64();
         self.is_alone = true;
-        if point.aim == Aim::Pause && rng.chance(0.5) {
+        if point.aim == Aim::Pause && rng.chance(odds::TURN_AWAY) {
             // A backlog of calls would make the server ask the others, and so learn what it has missed.
             let cut = Injection { action: Action::TurnAway, length: time - point.time };
             self.planned.push((point.time + 1, cut, point.peer));
@@ -311,7 +329,7 @@ impl Aims {
         if point.aim == Aim::StallAtFunction {
             // A snapshot that a race has corrupted shows only if the server restarts before it writes the next.
             let at = (time + log_uniform(rng, self.duration / 100, self.duration / 4)).min(self.end - 1);
-            let restarts = self.may_crash && rng.chance(0.7);
+            let restarts = self.may_crash && rng.chance(odds::RESTART_AFTER_STALL);
             return self.planned.extend(restarts.then_some((at, Injection::REBOOT, point.peer)));
         }
         if point.aim == Aim::StalledSync {
@@ -324,11 +342,11 @@ impl Aims {
         } else if point.aim == Aim::FullDisk {
             // The next snapshot or compaction may replace the incomplete file.
             return self.plan_blackout(time + log_uniform(rng, LEEWAY, self.end - time - 1));
-        } else if self.may_switch_off && rng.chance(0.5) {
+        } else if self.may_switch_off && rng.chance(odds::SWITCH_OFF_AT_POINT) {
             return self.plan_switching_off(rng, time, point.peer);
         }
         // A wrong recovery, such as one that leaves a torn record in a log, often shows only at the next.
-        if point.aim == Aim::FailedSync || rng.chance(0.4) {
+        if point.aim == Aim::FailedSync || rng.chance(odds::LATE_BLACKOUT) {
             self.plan_blackout(late_in(rng, &(time..self.end)));
         }
     }
@@ -340,7 +358,7 @@ impl Aims {
     }
 
     /// Decides whether to strike at a visit. No strike lasts beyond `end`.
-    pub(super) fn decide(&self, time: u64, peer: u32, site: &str, end: u64) -> Option<Aimed> {
+    pub(super) fn decide(&self, time: u64, peer: u32, site: &Site, end: u64) -> Option<Aimed> {
         let rng = &mut Rng::new(hash(&(self.salt, time, peer, site)));
         self.campaigns.iter().enumerate().find_map(|(index, campaign)| {
             let (strike, armed_at) = campaign.decide(rng, time, peer, site, end)?;
@@ -349,7 +367,7 @@ impl Aims {
     }
 
     /// Counts a visit, and plans the crashes that follow the decision at it.
-    pub(super) fn visited(&mut self, time: u64, peer: u32, site: &str, aimed: Option<Aimed>) {
+    pub(super) fn visited(&mut self, time: u64, peer: u32, site: &Site, aimed: Option<Aimed>) {
         self.campaigns.iter_mut().for_each(|campaign| campaign.count_visit(time, peer, site));
         if self.bridge.as_mut().is_some_and(|bridge| bridge.reboots_after(time, peer, site)) {
             // A freeze before the crash would swallow the rival's message.
@@ -359,11 +377,14 @@ impl Aims {
         let Some(campaign) = self.campaigns.get_mut(index).filter(|_| salt == self.salt) else { return };
         self.fallback = None;
         let power_cut = campaign.count_strike(time, site, strike);
-        let (length, rng) = (campaign.length, &mut Rng::new(hash(&(self.salt, time, peer))));
+        let length = campaign.length;
+        let rng = &mut Rng::new(hash(&(self.salt, time, peer)));
         match campaign.aim {
             Aim::Crash => self.plan_crashes(rng, time, peer, length),
             Aim::CrashInRecovery(_) => self.planned.push((time + LEEWAY, Injection::REBOOT, peer)),
-            Aim::FailedSync if self.may_switch_off && rng.chance(0.3) => self.plan_switching_off(rng, time, peer),
+            Aim::FailedSync if self.may_switch_off && rng.chance(odds::SWITCH_OFF) => {
+                self.plan_switching_off(rng, time, peer)
+            }
             Aim::HungSync if let Some(at) = power_cut => self.plan_uneven_blackout(rng, at),
             _ => {}
         }
@@ -380,7 +401,8 @@ impl Aims {
 
     /// Takes all servers down. Mostly one comes back late, so that the others have to do without its data.
     fn plan_uneven_blackout(&mut self, rng: &mut Rng, time: u64) {
-        let late = rng.choose(&self.victims).copied().filter(|_| self.victims.len() > 1 && rng.chance(0.8));
+        let late =
+            rng.choose(&self.victims).copied().filter(|_| self.victims.len() > 1 && rng.chance(odds::LATE_RETURN));
         let absence =
             Injection { action: Action::Crash, length: log_uniform(rng, self.duration / 8, self.duration / 3) };
         let crash = |&peer| (time, if late == Some(peer) { absence } else { Injection::REBOOT }, peer);
@@ -389,10 +411,10 @@ impl Aims {
 
     /// Takes down a host that has just been frozen, and sometimes others, for about this long.
     fn plan_crashes(&mut self, rng: &mut Rng, time: u64, peer: u32, length: u64) {
-        let share_of_others = [0.0, 0.0, 0.0, 0.5, 1.0][rng.below(5) as usize];
+        let share_of_others = pick(rng, odds::OTHERS_CRASH);
         for &victim in &self.victims {
             if victim == peer || rng.chance(share_of_others) {
-                let action = if rng.chance(0.4) { Action::Reboot } else { Action::Crash };
+                let action = if rng.chance(odds::REBOOT) { Action::Reboot } else { Action::Crash };
                 let at = time + if victim == peer { LEEWAY } else { 1 };
                 self.planned.push((at, Injection { action, length: draw_around(rng, length) }, victim));
             }
@@ -405,8 +427,8 @@ fn a_late_point_waits_for_long_and_its_crash_comes_during_a_hung_sync_but_after_
     let duration = 1000 * MILLISECOND;
     let late = [Aim::Pause, Aim::HungSync, Aim::StalledSync, Aim::StallAtFunction];
     for (variant, aim) in (0..20).zip(late.into_iter().cycle()) {
-        let (site, context, time, armed_at, nemesis, after) = Default::default();
-        let point = super::CrashPoint { aim, peer: 1, site, context, time, armed_at, nemesis, after };
+        let site = Site::parse("before fsync /host/log").unwrap();
+        let point = super::CrashPoint { aim, peer: 1, site, context: 0, time: 0, armed_at: 0, nemesis: 0, after: None };
         let chosen = Chosen { point, variant };
         let mut aims = Aims { duration, end: duration, victims: vec![1], may_crash: true, ..Aims::default() };
         let strike = aims.strike_at(&chosen).strike;
@@ -418,7 +440,10 @@ fn a_late_point_waits_for_long_and_its_crash_comes_during_a_hung_sync_but_after_
             (Aim::Pause, Strike::Freeze(length), _) => {
                 assert!(nanos(length) >= duration / 5);
                 assert!(
-                    aims.planned.iter().all(|(_, it, _)| (it.action, it.length) == (Action::TurnAway, nanos(length)))
+                    aims.planned
+                        .iter()
+                        .all(|(_, injection, _)| (injection.action, injection.length)
+                            == (Action::TurnAway, nanos(length)))
                 );
             }
             (Aim::HungSync, Strike::Stall(length), Some(crash)) => {

@@ -27,7 +27,9 @@ impl Answers {
         self.recent.insert(peer);
         if let Some(previous) = self.latest.replace(peer) {
             self.pairs += 1;
-            self.turns += u64::from(previous != peer);
+            if previous != peer {
+                self.turns += 1;
+            }
         }
     }
 

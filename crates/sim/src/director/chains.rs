@@ -8,8 +8,20 @@ use rumormill_core::Rng;
 use rumormill_core::rng::mix;
 
 use super::swarm::Action;
-use super::{log_uniform, pick};
+use crate::draws::{log_uniform, pick};
 use crate::peers::Sparse;
+
+/// The probabilities of the draws in this file.
+mod odds {
+    /// Silence is measured for each peer.
+    pub const PER_PEER: f64 = 0.5;
+    /// A link resumes what is suspended.
+    pub const RESOLVE: f64 = 0.7;
+    /// A reboot comes with that.
+    pub const REBOOT: f64 = 0.5;
+    /// A link draws an action of its own.
+    pub const OTHER_ACTION: f64 = 0.4;
+}
 
 #[derive(Clone)]
 pub(super) struct Chain {
@@ -45,7 +57,7 @@ impl Chain {
         allowed.dedup();
         Self {
             silence: log_uniform(rng, duration / 50, duration / 5),
-            is_per_peer: rng.chance(0.5),
+            is_per_peer: rng.chance(odds::PER_PEER),
             last_seen: Sparse::default(),
             allowed,
             repeated: None,
@@ -59,7 +71,9 @@ impl Chain {
     /// Begins a chain, unless the nemesis has no fault for one.
     pub(super) fn begin(&mut self, rng: &mut Rng) -> bool {
         let Some(&repeated) = rng.choose(&self.allowed) else { return false };
-        (self.repeated, self.remaining, self.is_suspended) = (repeated, pick(rng, [2, 3, 4, 8]), false);
+        self.repeated = repeated;
+        self.remaining = pick(rng, [2, 3, 4, 8]);
+        self.is_suspended = false;
         true
     }
 
@@ -75,11 +89,13 @@ impl Chain {
     }
 
     pub(super) fn take_link(&mut self, rng: &mut Rng, time: u64) -> Link {
-        let resolves = self.is_suspended && rng.chance(0.7);
+        let resolves = self.is_suspended && rng.chance(odds::RESOLVE);
         // What is resumed most often goes wrong with a peer that has just lost its memory.
         let action = match rng.choose(&self.allowed) {
-            _ if resolves && self.allowed.contains(&Some(Action::Reboot)) && rng.chance(0.5) => Some(Action::Reboot),
-            Some(&other) if rng.chance(0.4) => other,
+            _ if resolves && self.allowed.contains(&Some(Action::Reboot)) && rng.chance(odds::REBOOT) => {
+                Some(Action::Reboot)
+            }
+            Some(&other) if rng.chance(odds::OTHER_ACTION) => other,
             _ => self.repeated,
         };
         self.is_suspended = self.is_suspended && !resolves || action != Some(Action::Reboot);

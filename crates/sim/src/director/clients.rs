@@ -2,12 +2,17 @@
 
 use std::ops::Range;
 
+use rumormill_core::Rng;
 use rumormill_core::plan::Clients;
-use rumormill_core::{Rng, time::nanos};
+use rumormill_core::time::nanos;
 
 use super::goals::SAMPLES;
-use super::{RunView, log_uniform};
 use crate::calls::{is_read, operation_of};
+use crate::draws::log_uniform;
+use crate::steering::RunView;
+
+/// The chance that a later call of a burst goes to its peer.
+const AIMED_CHANCE: f64 = 0.5;
 
 /// Calls without pauses between them, which an episode asks for.
 #[derive(Clone, Copy)]
@@ -33,7 +38,9 @@ impl Ration {
             return draw();
         }
         let wants_read = time < self.period.start || self.updates == 0;
-        self.updates -= u32::from(!wants_read);
+        if !wants_read {
+            self.updates -= 1;
+        }
         let wanted = std::iter::from_fn(&mut draw).take(SAMPLES).find(|text| is_read(operation_of(text)) == wants_read);
         wanted.or_else(draw)
     }
@@ -107,8 +114,8 @@ impl ActiveClients {
         for (index, client) in self.clients.iter_mut().enumerate().filter(|(_, client)| is_due(client)) {
             let mut drawn = self.rng.choose(&self.peers);
             if let Some((Burst { peer, calls }, has_begun)) = self.burst.take() {
-                let is_aimed = !has_begun || self.rng.chance(0.5);
-                drawn = self.peers.iter().find(|it| is_aimed && **it == peer).or(drawn);
+                let is_aimed = !has_begun || self.rng.chance(AIMED_CHANCE);
+                drawn = self.peers.iter().find(|client| is_aimed && **client == peer).or(drawn);
                 self.burst = (calls > 1).then(|| (Burst { peer, calls: calls - 1 }, true));
             }
             let called = if has_own_peer { self.peers.iter().cycle().nth(index) } else { drawn };

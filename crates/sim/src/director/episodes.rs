@@ -18,8 +18,51 @@ use super::chains::Chain;
 use super::clients::Burst;
 use super::ghosts::{Ghosts, Release, WaitsFor};
 use super::swarm::{Action, Injection};
-use super::{InFlight, log_uniform, pick};
+use crate::draws::{log_uniform, pick};
 use crate::peers::Sparse;
+use crate::steering::InFlight;
+
+/// The values among which a run picks, for the fields of [`Episodes`] and [`Capture`] with these names.
+mod choices {
+    pub const EAGERNESS: [f64; 3] = [0.1, 0.3, 0.6];
+    pub const SAMPLING: [f64; 4] = [0.0, 0.3, 1.0, 2.0];
+    pub const DELAYED: [f64; 4] = [0.0, 0.0, 0.1, 0.3];
+    pub const CHAINING: [f64; 3] = [0.0, 0.5, 1.0];
+    pub const SKEWING: [f64; 3] = [0.0, 0.0, 0.5];
+    pub const CALLING: [f64; 3] = [0.0, 0.4, 0.9];
+    pub const REBOOTING: [f64; 3] = [0.0, 0.3, 0.8];
+    pub const DUPLICATED: [f64; 3] = [0.0, 0.5, 1.0];
+}
+
+/// The probabilities of the draws in this file.
+mod odds {
+    /// A call comes right at the start or the end of a fault.
+    pub const PROMPT_CALL: f64 = 0.3;
+    /// One of the nemesis's requests takes the place of calls.
+    pub const REQUEST: f64 = 0.5;
+    /// A fault follows the earlier ones, and does not overlap them.
+    pub const SEQUENCE: f64 = 0.7;
+    /// It does so without a pause.
+    pub const PROMPT_FAULT: f64 = 0.3;
+    /// An episode with faults also captures messages.
+    pub const CAPTURE: f64 = 0.85;
+    /// A link of a chain begins at once.
+    pub const PROMPT_LINK: f64 = 0.8;
+    /// It resumes everything at one moment.
+    pub const RESOLVE_AT_ONCE: f64 = 0.7;
+    /// Its fault hits the peer of the scene.
+    pub const SAME_PEER: f64 = 0.5;
+    /// Captured messages wait for a time, and not for a signal.
+    pub const TIMED_RELEASE: f64 = 0.5;
+    /// They all arrive at one moment.
+    pub const RELEASE_AT_ONCE: f64 = 0.4;
+    /// A capture of any kind takes every message.
+    pub const CAPTURE_ALL: f64 = 0.5;
+    /// Otherwise it takes a given one.
+    pub const PARTIAL_CAPTURE: f64 = 0.5;
+    /// Messages that wait for a rare event all arrive at one moment.
+    pub const RARE_RELEASE_AT_ONCE: f64 = 0.6;
+}
 
 /// What an episode does at one time.
 #[derive(Clone, Copy)]
@@ -109,20 +152,20 @@ impl Episodes {
         });
         let actions: Vec<Action> = actions.copied().collect();
         let [may_delay, may_duplicate, may_skew] =
-            [FaultKind::Delay, FaultKind::Duplicate, FaultKind::Clock].map(|it| nemesis.kinds.contains(&it));
+            [FaultKind::Delay, FaultKind::Duplicate, FaultKind::Clock].map(|kind| nemesis.kinds.contains(&kind));
         let episodes = Self {
             is_schism: false,
             remaining: 1 + rng.below(4),
             earliest,
-            eagerness: pick(rng, [0.1, 0.3, 0.6]),
-            sampling: pick(rng, [0.0, 0.3, 1.0, 2.0]),
-            delayed: if may_delay { pick(rng, [0.0, 0.0, 0.1, 0.3]) } else { 0.0 },
+            eagerness: pick(rng, choices::EAGERNESS),
+            sampling: pick(rng, choices::SAMPLING),
+            delayed: if may_delay { pick(rng, choices::DELAYED) } else { 0.0 },
             salt: rng.next_u64(),
             requests: nemesis.requests.len(),
-            chaining: pick(rng, [0.0, 0.5, 1.0]),
-            skewing: if may_skew { pick(rng, [0.0, 0.0, 0.5]) } else { 0.0 },
-            calling: pick(rng, [0.0, 0.4, 0.9]),
-            rebooting: if actions.contains(&Action::Reboot) { pick(rng, [0.0, 0.3, 0.8]) } else { 0.0 },
+            chaining: pick(rng, choices::CHAINING),
+            skewing: if may_skew { pick(rng, choices::SKEWING) } else { 0.0 },
+            calling: pick(rng, choices::CALLING),
+            rebooting: if actions.contains(&Action::Reboot) { pick(rng, choices::REBOOTING) } else { 0.0 },
             chain: Chain::draw(rng, nanos(nemesis.duration), &actions, may_delay || may_duplicate),
             actions,
             may_delay,
@@ -188,7 +231,8 @@ impl Episodes {
 
     /// Schedules a fault, perhaps with a clock change and calls around it, and returns its end.
     fn add_fault(&mut self, rng: &mut Rng, scene: Scene, start: u64, fault: Injection, target: u32) -> u64 {
-        let (Injection { action, length }, duration) = (fault, self.duration);
+        let Injection { action, length } = fault;
+        let duration = self.duration;
         let length = if action == Action::Reboot { 1 } else { length };
         if rng.chance(self.skewing) {
             let skew = Injection { action: Action::Clock, length: length + log_uniform(rng, duration / 25, duration) };
@@ -197,7 +241,7 @@ impl Episodes {
         self.scheduled.push((start, Step::Inject(Injection { action, length }, target)));
         if rng.chance(self.calling) {
             let edge = pick(rng, [start, start + length]);
-            let delay = if rng.chance(0.3) { 1 } else { log_uniform(rng, duration / 1000, duration / 8) };
+            let delay = if rng.chance(odds::PROMPT_CALL) { 1 } else { log_uniform(rng, duration / 1000, duration / 8) };
             self.add_call(rng, scene, edge + delay);
         }
         start + length
@@ -206,7 +250,7 @@ impl Episodes {
     /// Schedules calls of the clients, or one of the nemesis's requests.
     fn add_call(&mut self, rng: &mut Rng, scene: Scene, time: u64) {
         let peer = self.any_of(rng, scene);
-        let step = if self.requests > 0 && rng.chance(0.5) {
+        let step = if self.requests > 0 && rng.chance(odds::REQUEST) {
             let action = Action::Request(rng.below(self.requests as u64) as usize);
             Step::Inject(Injection { action, length: 1 }, peer)
         } else {
@@ -217,18 +261,21 @@ impl Episodes {
 
     /// Schedules up to three faults, each of which follows the end or the start of the previous one.
     fn add_episode(&mut self, rng: &mut Rng, scene: Scene) {
-        let (time, duration) = (scene.time, self.duration);
-        let (mut start, mut end) = (time, time);
+        let time = scene.time;
+        let duration = self.duration;
+        let mut start = time;
+        let mut end = time;
         for _ in 0..pick(rng, [0, 1, 1, 1, 1, 2, 2, 3]) {
             let Some(&action) = rng.choose(&self.actions) else { break };
-            let from = if rng.chance(0.7) { end } else { start };
-            start = from + if rng.chance(0.3) { 1 } else { log_uniform(rng, duration / 200, duration / 8) };
+            let from = if rng.chance(odds::SEQUENCE) { end } else { start };
+            start =
+                from + if rng.chance(odds::PROMPT_FAULT) { 1 } else { log_uniform(rng, duration / 200, duration / 8) };
             let length = log_uniform(rng, duration / 25, duration / 2);
             let target = self.any_of(rng, scene);
             end = end.max(self.add_fault(rng, scene, start, Injection { action, length }, target));
         }
         self.earliest = time + rng.below(end - time + duration / 10 + 1);
-        if (self.may_delay || self.may_duplicate) && (end == time || rng.chance(0.85)) {
+        if (self.may_delay || self.may_duplicate) && (end == time || rng.chance(odds::CAPTURE)) {
             let ready = match rng.below(6) {
                 _ if end == time => time + log_uniform(rng, duration / 20, duration),
                 0 => end + log_uniform(rng, duration / 20, duration / 2),
@@ -242,16 +289,19 @@ impl Episodes {
 
     /// Schedules one link of a chain. What it suspends stays so until a later link resolves it, or for a long time.
     fn add_link(&mut self, rng: &mut Rng, scene: Scene) {
-        let (time, duration) = (scene.time, self.duration);
+        let time = scene.time;
+        let duration = self.duration;
         let link = self.chain.take_link(rng, time);
-        let start = time + if rng.chance(0.8) { 1 } else { log_uniform(rng, duration / 1000, duration / 20) };
+        let start =
+            time + if rng.chance(odds::PROMPT_LINK) { 1 } else { log_uniform(rng, duration / 1000, duration / 20) };
         let length = log_uniform(rng, duration / 5, duration);
         if link.resolves {
-            let spread = if rng.chance(0.7) { 0 } else { log_uniform(rng, duration / 1000, duration / 20) };
+            let spread =
+                if rng.chance(odds::RESOLVE_AT_ONCE) { 0 } else { log_uniform(rng, duration / 1000, duration / 20) };
             self.scheduled.push((start, Step::Resolve(spread)));
         }
         if let Some(action) = link.action {
-            let target = if rng.chance(0.5) { scene.peer } else { self.any_of(rng, scene) };
+            let target = if rng.chance(odds::SAME_PEER) { scene.peer } else { self.any_of(rng, scene) };
             self.add_fault(rng, scene, start, Injection { action, length }, target);
         } else {
             let capture = self.draw_capture(rng, scene, time + length);
@@ -271,19 +321,26 @@ impl Episodes {
             _ => (None, Some(peer), None, 16),
         };
         let duplicated = match (self.may_delay, self.may_duplicate) {
-            (true, true) => pick(rng, [0.0, 0.5, 1.0]),
-            (_, may_duplicate) => f64::from(u8::from(may_duplicate)),
+            (true, true) => pick(rng, choices::DUPLICATED),
+            (_, true) => 1.0,
+            (_, false) => 0.0,
         };
-        let (waits_for, spread_max) =
-            if rng.chance(0.5) { (WaitsFor::Nothing, 8) } else { (WaitsFor::Signal(rng.next_u64()), 32) };
-        let spread =
-            if rng.chance(0.4) { 0 } else { log_uniform(rng, self.duration / 1000, self.duration / spread_max) };
+        let (waits_for, spread_max) = if rng.chance(odds::TIMED_RELEASE) {
+            (WaitsFor::Nothing, 8)
+        } else {
+            (WaitsFor::Signal(rng.next_u64()), 32)
+        };
+        let spread = if rng.chance(odds::RELEASE_AT_ONCE) {
+            0
+        } else {
+            log_uniform(rng, self.duration / 1000, self.duration / spread_max)
+        };
         let repeats = if self.may_duplicate { pick(rng, [0, 0, 1, 4]) } else { 0 };
         Capture {
             from,
             to,
             kind,
-            share: if kind.is_some() || rng.chance(0.5) { 1.0 } else { 0.5 },
+            share: if kind.is_some() || rng.chance(odds::CAPTURE_ALL) { 1.0 } else { odds::PARTIAL_CAPTURE },
             duplicated,
             salt: rng.next_u64(),
             until: ready.min(time + log_uniform(rng, self.duration / 100, self.duration / 3)),
@@ -301,14 +358,19 @@ impl Episodes {
 
     /// Turns a sent message into a ghost if it is sampled or an episode selects it, and returns whether it did.
     pub(super) fn capture(&mut self, rng: &mut Rng, time: u64, flight: InFlight, ghosts: &mut Ghosts) -> bool {
-        let (kind, duration) = (hash(flight.kind), self.duration);
+        let kind = hash(flight.kind);
+        let duration = self.duration;
         let is_delayed = Rng::new(mix(self.salt ^ kind)).chance(self.delayed);
         if (is_delayed || self.may_duplicate) && self.sample(rng, kind ^ mix(flight.to.into()), self.sampling) {
             let release = Release {
                 ready: time + log_uniform(rng, duration / 100, duration / 2),
                 waits_for: WaitsFor::RareEvent,
                 reboots: rng.chance(self.rebooting / 2.0),
-                spread: if rng.chance(0.6) { 0 } else { log_uniform(rng, duration / 2000, duration / 20) },
+                spread: if rng.chance(odds::RARE_RELEASE_AT_ONCE) {
+                    0
+                } else {
+                    log_uniform(rng, duration / 2000, duration / 20)
+                },
                 repeats: if self.may_duplicate { 2 } else { 0 },
                 pause: duration / 10,
             };

@@ -7,18 +7,19 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use rumormill_check::workload::success_of;
+use rumormill_core::facts::Complaint;
 use rumormill_core::plan::words::span;
 use rumormill_core::plan::{Fault, FinalReads};
 use rumormill_core::rng::mix;
+use rumormill_core::time::nanos;
 use rumormill_core::trace::{CLIENT, COMPLETED, GAVE_UP};
-use rumormill_core::{Duration, Rng, time::nanos};
+use rumormill_core::{Duration, Rng};
 
 use super::answers::Answers;
 use super::goals::{self, Goal};
 use super::template::Closing;
-use super::{RunView, one};
-use crate::lock_step::wire::REFUSED;
-use crate::shard::buffer::Observed;
+use crate::event::Observed;
+use crate::steering::{RunView, one};
 
 /// The maximum number of peers that one round calls.
 const CALLEES_MAX: usize = 5;
@@ -93,7 +94,7 @@ pub(super) struct Output {
     pub begins: Option<Fault>,
     pub entries: Vec<Fault>,
     pub calls: Vec<(u64, String)>,
-    pub failure: Option<String>,
+    pub failure: Option<Complaint>,
 }
 
 impl ActiveFinalReads {
@@ -139,10 +140,14 @@ impl ActiveFinalReads {
 
     /// Records a fault or a recovery. The reads must follow the last one, so they start over unless it `is_minor`.
     pub(super) fn disturbed(&mut self, time: u64, is_minor: bool) {
-        (self.is_disturbed, self.unanswered) = (true, None);
+        self.is_disturbed = true;
+        self.unanswered = None;
         self.answers.disturbed();
         if self.has_begun && !is_minor {
-            (self.goals, self.attempt, self.has_given_up, self.due) = (None, Attempt::default(), false, Some(time + 1));
+            self.goals = None;
+            self.attempt = Attempt::default();
+            self.has_given_up = false;
+            self.due = Some(time + 1);
         }
     }
 
@@ -152,7 +157,10 @@ impl ActiveFinalReads {
         }
         match (note.name.as_str(), self.clients.get_mut(&peer)) {
             (name @ (COMPLETED | GAVE_UP), client) => {
-                client.into_iter().for_each(|it| (it.has_replied, it.silent_since) = (self.has_begun, None));
+                if let Some(client) = client {
+                    client.has_replied = self.has_begun;
+                    client.silent_since = None;
+                }
                 self.ended(time, peer, note, success_of(&note.text).filter(|_| name == COMPLETED));
             }
             (CLIENT, None) if self.peers.contains(&peer) => {
@@ -171,8 +179,11 @@ impl ActiveFinalReads {
             self.unanswered = None;
         }
         let Some(goals) = self.goals.as_mut().filter(|_| self.due.is_some()) else { return };
-        let (is_own, was_awaited) = (self.attempt.calls.remove(&id), self.attempt.awaited.remove(&id));
-        self.attempt.refusals += u32::from(is_own && is_success == Some(false));
+        let is_own = self.attempt.calls.remove(&id);
+        let was_awaited = self.attempt.awaited.remove(&id);
+        if is_own && is_success == Some(false) {
+            self.attempt.refusals += 1;
+        }
         let is_met = match goals.front_mut() {
             Some(Goal::Reply(client)) => *client == peer,
             Some(Goal::Read { has_succeeded: false, .. }) if self.attempt.refusals >= REFUSALS_MAX => true,
@@ -205,7 +216,8 @@ impl ActiveFinalReads {
                 self.due = Some(busy_until + 1);
                 return output;
             }
-            (self.has_begun, output.begins) = (true, Some(Fault::FinalReads(self.plan.clone())));
+            self.has_begun = true;
+            output.begins = Some(Fault::FinalReads(self.plan.clone()));
         }
         if let Some(closing) = &mut self.closing {
             self.due = closing.wake(time, run_view, &mut output.entries);
@@ -221,7 +233,8 @@ impl ActiveFinalReads {
             Some(goal) if !self.is_time_up(time, goal, run_view) => self.call(time, goal, run_view, &mut output),
             unmet => {
                 output.failure = unmet.and_then(|goal| self.hung_client(time, goal, run_view));
-                (self.has_given_up, self.due) = (unmet.is_some(), None);
+                self.has_given_up = unmet.is_some();
+                self.due = None;
                 output.entries.push(Fault::Wait);
             }
         }
@@ -289,7 +302,8 @@ impl ActiveFinalReads {
         for peer in peers.into_iter().take(CALLEES_MAX) {
             let id = self.next_id;
             let Some(text) = goal.text(id, self.rounds, &mut self.rng, run_view) else {
-                output.failure = Some("final_reads needs a protocol that implements Launch::operation".into());
+                output.failure =
+                    Some(Complaint::failure("final_reads needs a protocol that implements Launch::operation"));
                 break;
             };
             self.next_id += 1;
@@ -309,11 +323,11 @@ impl ActiveFinalReads {
     }
 
     /// Returns an error if a goal is unmet because its clients hang. The service may then be fine, or broken.
-    fn hung_client(&self, time: u64, goal: &Goal, run_view: &dyn RunView) -> Option<String> {
+    fn hung_client(&self, time: u64, goal: &Goal, run_view: &dyn RunView) -> Option<Complaint> {
         let silence = |client: &Client| client.silent_since.as_ref().map_or(0, |(since, _)| time - since);
         // One call may take a while, but a client with a timeout ends several in this time.
         let hangs = |client: &Client| silence(client) >= nanos(self.plan.within) / 3;
-        let mut called = self.clients.iter().filter(|(peer, _)| goal.peer().is_none_or(|it| it == **peer));
+        let mut called = self.clients.iter().filter(|(peer, _)| goal.peer().is_none_or(|wanted| wanted == **peer));
         let (_, client) = called.clone().next()?;
         if !called.all(|(_, client)| hangs(client)) || run_view.has_active_faults(time) {
             return None;
@@ -322,10 +336,10 @@ impl ActiveFinalReads {
         let (_, call) = client.silent_since.as_ref().filter(|_| self.plan.is_required || !self.is_disturbed)?;
         let Client { name, last_note, .. } = client;
         let last_line = last_note.as_ref().map(|note| format!(" Its last line was: {note}")).unwrap_or_default();
-        Some(format!(
-            "{REFUSED}{name} hangs: no operation has completed for {}, and {call} still waits. A client must give \
+        Some(Complaint::invalid(format!(
+            "{name} hangs: no operation has completed for {}, and {call} still waits. A client must give \
              each call a timeout, after which its outcome is unknown, and flush each reply.{last_line}",
             span(Duration::from_millis(silence(client) / 1_000_000))
-        ))
+        )))
     }
 }

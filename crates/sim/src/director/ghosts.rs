@@ -6,11 +6,15 @@
 use std::time::Duration;
 
 use rumormill_core::Rng;
-use rumormill_core::plan::{Fault, Intercept};
+use rumormill_core::plan::Intercept;
 use rumormill_core::rng::mix;
 
-use super::{InFlight, RunView};
 use crate::peers::Sparse;
+use crate::steering::{GhostCommand, InFlight, RunView};
+
+/// The chances that an event releases a ghost that waits for a rare one.
+const RELEASE_WITHOUT_SIGNAL: f64 = 0.5;
+const RELEASE_AT_RARE_SIGNAL: f64 = 0.25;
 
 /// The interval between ghosts that are due at the same time, in nanoseconds.
 const STEP: u64 = 1_000;
@@ -42,15 +46,6 @@ pub(super) struct Release {
     pub(super) pause: u64,
 }
 
-/// An instruction to the shard.
-#[derive(Clone)]
-pub(crate) enum GhostCommand {
-    /// Schedules the fault, and keeps the message that it affects.
-    Capture { id: u64, at: u64, fault: Fault },
-    /// Delivers the kept message at `time`, which is the current time.
-    Release { id: u64, time: u64 },
-}
-
 #[derive(Clone)]
 struct Ghost {
     id: u64,
@@ -77,8 +72,14 @@ pub(super) struct Ghosts {
 
 impl Ghosts {
     pub(super) fn until(deadline: u64) -> Self {
-        let (waiting, commands) = Default::default();
-        Self { waiting, first_due: u64::MAX, deadline, not_before: 0, occurrences: Sparse::default(), commands }
+        Self {
+            waiting: Default::default(),
+            first_due: u64::MAX,
+            deadline,
+            not_before: 0,
+            occurrences: Sparse::default(),
+            commands: Default::default(),
+        }
     }
 
     pub(super) fn capture(&mut self, rng: &mut Rng, flight: InFlight, is_duplicate: bool, mut release: Release) {
@@ -104,10 +105,10 @@ impl Ghosts {
         }
         let mut reboots = false;
         // The probability that this event releases a ghost that waits for a rare one.
-        let probability = signal.map_or(0.5, |signal| {
+        let probability = signal.map_or(RELEASE_WITHOUT_SIGNAL, |signal| {
             let count = self.occurrences.entry(signal ^ mix(peer.into())).or_default();
             *count += 1.0;
-            if rng.chance(1.0 / *count) { 0.25 } else { 0.0 }
+            if rng.chance(1.0 / *count) { RELEASE_AT_RARE_SIGNAL } else { 0.0 }
         });
         for Ghost { flight, release, due, .. } in &mut self.waiting {
             let mut is_awaited = || match release.waits_for {
@@ -154,7 +155,8 @@ impl Ghosts {
         self.first_due = self.waiting.iter().map(|ghost| ghost.due).min().unwrap_or(u64::MAX);
         self.commands.push(GhostCommand::Release { id, time });
         if release.repeats > 0 && time < self.deadline {
-            let (ready, repeats) = (time + rng.below(release.pause + 1), release.repeats - 1);
+            let ready = time + rng.below(release.pause + 1);
+            let repeats = release.repeats - 1;
             self.capture(rng, InFlight { arrives: time, ..flight }, true, Release { ready, repeats, ..release });
         }
     }

@@ -3,11 +3,12 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use rumormill_core::Rng;
+use rumormill_core::facts::ClientCall;
 use serde_json::{Value, json};
 
-use super::RunView;
 use super::answers::Answers;
-use crate::calls::{self, is_read, kind_of, operation_of, verb_of};
+use crate::calls::{is_read, kind_of, operation_of, verb_of};
+use crate::steering::RunView;
 
 /// The maximum number of distinct reads, and of keys in a read-only transaction. The latest ones are kept.
 const READS_MAX: usize = 8;
@@ -64,8 +65,12 @@ impl Goal {
     /// Returns the text of a call for this round, or `None` if the protocol has no operations.
     pub(super) fn text(&self, id: u64, round: usize, rng: &mut Rng, run_view: &dyn RunView) -> Option<String> {
         match self {
-            Self::Read { operation, .. } | Self::Drain { dequeue: operation, .. } => Some(format!("#{id} {operation}")),
-            Self::Server { read: Some(operation), .. } if round.is_multiple_of(2) => Some(format!("#{id} {operation}")),
+            Self::Read { operation, .. } | Self::Drain { dequeue: operation, .. } => {
+                Some(ClientCall { id, operation }.to_string())
+            }
+            Self::Server { read: Some(operation), .. } if round.is_multiple_of(2) => {
+                Some(ClientCall { id, operation }.to_string())
+            }
             Self::Other { kinds, .. } if !kinds.is_empty() => {
                 let mut drawn = (0..SAMPLES).map_while(|_| run_view.operation(rng, id));
                 let wanted = drawn.find(|text| kind_of(operation_of(text)) == kinds[round % kinds.len()]);
@@ -83,7 +88,7 @@ fn is_dequeue(operation: &str) -> bool {
 
 /// Returns a number that no id of these requests exceeds. Calls that do not show their ids are numbered from 1.
 pub(super) fn last_id(requests: &[&str]) -> u64 {
-    let ids = requests.iter().filter_map(|text| calls::split(text)).map(|(id, _)| id);
+    let ids = requests.iter().filter_map(|text| ClientCall::parse(text)).map(|call| call.id);
     ids.fold(requests.len() as u64, u64::max).min(u64::MAX >> 2)
 }
 
@@ -99,35 +104,41 @@ pub(super) fn plan(
     run_view: &dyn RunView,
 ) -> VecDeque<Goal> {
     let succeeded = &answers.peer_of;
-    let calls: Vec<(u64, &str)> = requests.iter().rev().filter_map(|text| calls::split(text)).collect();
+    let calls: Vec<(u64, &str)> = requests
+        .iter()
+        .rev()
+        .filter_map(|text| ClientCall::parse(text))
+        .map(|call| (call.id, call.operation))
+        .collect();
     let successes = || calls.iter().filter(|(id, _)| succeeded.contains_key(id)).map(|(_, operation)| *operation);
     // A workload may derive keys from ids, so the samples have the ids of earlier calls.
-    let sample = |index: usize| run_view.operation(rng, calls.get(index % calls.len().max(1)).map_or(1, |it| it.0));
+    let sample = |index: usize| run_view.operation(rng, calls.get(index % calls.len().max(1)).map_or(1, |call| call.0));
     let samples: Vec<String> = (0..SAMPLES).map_while(sample).collect();
 
-    let sampled = samples.iter().filter_map(|text| calls::split(text));
+    let sampled = samples.iter().filter_map(|text| ClientCall::parse(text)).map(|call| (call.id, call.operation));
     let mut seen = BTreeSet::new();
-    let reads = calls.iter().copied().chain(sampled).map(|(_, it)| it).filter(|it| seen.insert(*it) && is_read(it));
-    let read = |it: &str| Goal::Read { operation: it.into(), has_succeeded: successes().any(|other| other == it) };
+    let reads =
+        calls.iter().copied().chain(sampled).map(|(_, text)| text).filter(|text| seen.insert(*text) && is_read(text));
+    let read =
+        |text: &str| Goal::Read { operation: text.into(), has_succeeded: successes().any(|other| other == text) };
     let mut reads: Vec<Goal> = reads.take(if declared.is_empty() { READS_MAX } else { 0 }).map(read).collect();
-    let transactions = BTreeSet::from_iter(calls.iter().map(|(_, it)| kind_of(it)).filter(|it| verb_of(it) == "txn"));
+    let transactions =
+        BTreeSet::from_iter(calls.iter().map(|(_, text)| kind_of(text)).filter(|kind| verb_of(kind) == "txn"));
     let transactions = transactions.iter().filter_map(|f| read_only_transaction(f, &calls));
     let required = declared.iter().cloned().chain(transactions);
     reads.extend(required.map(|operation| Goal::Read { operation, has_succeeded: !succeeded.is_empty() }));
 
     // Each dequeue with an unknown outcome excuses one lost element, so other calls find out whether the queue is back.
-    let operations = calls.iter().map(|(_, it)| *it).chain(samples.iter().map(|text| operation_of(text)));
-    let drain = BTreeSet::from_iter(operations.filter(|it| is_dequeue(it))).into_iter().map(|dequeue| Goal::Drain {
-        dequeue: dequeue.into(),
-        empties_left: EMPTIES,
-        elements_left: 2 * (calls.len() + SAMPLES),
+    let operations = calls.iter().map(|(_, text)| *text).chain(samples.iter().map(|text| operation_of(text)));
+    let drain = BTreeSet::from_iter(operations.filter(|text| is_dequeue(text))).into_iter().map(|dequeue| {
+        Goal::Drain { dequeue: dequeue.into(), empties_left: EMPTIES, elements_left: 2 * (calls.len() + SAMPLES) }
     });
-    let others = samples.iter().map(|text| operation_of(text)).filter(|it| !is_read(it) && !is_dequeue(it));
+    let others = samples.iter().map(|text| operation_of(text)).filter(|text| !is_read(text) && !is_dequeue(text));
     let kinds = Vec::from_iter(others.map(kind_of).collect::<BTreeSet<_>>());
-    let has_succeeded = !succeeded.is_empty() && (calls.is_empty() || successes().any(|it| !is_read(it)));
+    let has_succeeded = !succeeded.is_empty() && (calls.is_empty() || successes().any(|text| !is_read(text)));
     let other = (reads.is_empty() || !kinds.is_empty()).then_some(Goal::Other { kinds, has_succeeded });
-    let read_at = |peer| calls.iter().find(|(id, it)| succeeded.get(id) == Some(&peer) && is_read(it));
-    let server = |peer| Goal::Server { peer, read: read_at(peer).map(|(_, it)| it.to_string()) };
+    let read_at = |peer| calls.iter().find(|(id, text)| succeeded.get(id) == Some(&peer) && is_read(text));
+    let server = |peer| Goal::Server { peer, read: read_at(peer).map(|(_, text)| text.to_string()) };
     let servers = answers.servers().into_iter().map(server);
     let reads = reads.iter().cycle().take(reads.len().max(reads_min)).cloned();
     reads.clone().chain(other).chain(servers).chain(reads).chain(drain).collect()
@@ -135,8 +146,9 @@ pub(super) fn plan(
 
 /// Returns a transaction that reads the keys of calls such as `{"f":"txn","value":[["append",1,7]]}`.
 fn read_only_transaction(f: &str, calls: &[(u64, &str)]) -> Option<String> {
-    let transactions = calls.iter().filter_map(|(_, it)| serde_json::from_str::<Value>(it).ok());
-    let steps = transactions.filter(|it| it["f"] == f).filter_map(|it| it["value"].as_array().cloned()).flatten();
+    let transactions = calls.iter().filter_map(|(_, text)| serde_json::from_str::<Value>(text).ok());
+    let steps =
+        transactions.filter(|call| call["f"] == f).filter_map(|call| call["value"].as_array().cloned()).flatten();
     let mut reads: Vec<Value> = Vec::new();
     for step in steps.take(8 * KEYS_MAX) {
         // Elle's workloads abbreviate their steps, and `multi-register` does not.

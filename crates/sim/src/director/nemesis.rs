@@ -1,5 +1,6 @@
 //! A running nemesis: draws faults from its swarm configuration and schedules their recoveries.
 
+mod faults;
 mod split_broadcast;
 #[cfg(test)]
 mod tests;
@@ -10,21 +11,44 @@ use std::time::Duration;
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::{
-    Conditions, DiskFate, Fault, FaultKind, Hazards, Intercept, Messages, Nemesis, Peers, SiteKind,
-};
+use rumormill_core::plan::{Fault, FaultKind, Hazards, Intercept, Nemesis, Peers, SiteKind};
 use rumormill_core::time::nanos;
 
 use super::aims::{Aims, Lone, Targets, has_way_down};
 use super::campaign::{Aim, draw_around};
 use super::clients::{Burst, Ration};
 use super::episodes::{Episodes, Step};
-use super::ghosts::{GhostCommand, Ghosts};
+use super::ghosts::Ghosts;
 use super::outage::draw_lone_pause;
-use super::schedulers::{draw_scheduler, scheduler_conditions};
+use super::schedulers::draw_scheduler;
 use super::survey::Chosen;
 use super::swarm::{Action, Injection, Reaction, SwarmConfig};
-use super::{Decided, InFlight, RunView, Signal, log_uniform, one};
+use crate::draws::log_uniform;
+use crate::steering::{Decided, GhostCommand, InFlight, RunView, Signal};
+
+/// The probabilities of the draws in this file.
+mod odds {
+    /// A branch draws a new configuration.
+    pub const FRESH_SWARM: f64 = 0.7;
+    /// A branch has no faults after its first ones.
+    pub const CALM_BRANCH: f64 = 0.5;
+    /// A branch begins with one more fault.
+    pub const FURTHER_FAULT: f64 = 0.3;
+    /// Such a fault hits the peer at which the run branches.
+    pub const FOCUS: f64 = 0.6;
+    /// It comes without a delay.
+    pub const PROMPT_FAULT: f64 = 0.4;
+    /// Episodes begin with the window.
+    pub const PROMPT_EPISODES: f64 = 0.3;
+    /// Episodes are the only faults.
+    pub const ONLY_EPISODES: f64 = 0.3;
+    /// A fault comes again soon.
+    pub const REPEAT: f64 = 0.2;
+    /// The next signal may trigger a reaction again.
+    pub const NO_COOLDOWN: f64 = 0.5;
+    /// A branch at a change of a file has a kill, which keeps that change, and not a power cut.
+    pub const KEEP_CHANGES: f64 = 0.7;
+}
 
 /// The share of kills, as against power cuts, among the runs that have only aimed faults.
 const KILL_CHANCE: f64 = 0.25;
@@ -114,7 +138,7 @@ impl ActiveNemesis {
         self.rng = Rng::new(seed);
         let fresh = SwarmConfig::draw(&mut self.rng, &self.nemesis, nanos(self.nemesis.duration));
         // When branching, sometimes keep the configuration that reached this rare state, as it may reach others.
-        if focus.is_none() || self.rng.chance(0.7) {
+        if focus.is_none() || self.rng.chance(odds::FRESH_SWARM) {
             self.swarm = fresh.clone();
         }
         self.reactions.clear();
@@ -127,7 +151,7 @@ impl ActiveNemesis {
             self.swarm.preferred_way = self.aims.is_alone.then(|| self.draw_sudden_way(KILL_CHANCE));
         }
         // In half of the branches, inject nothing after the initial faults, so the protocol runs on undisturbed.
-        if focus.is_some() && self.rng.chance(0.5) || self.aims.is_alone {
+        if focus.is_some() && self.rng.chance(odds::CALM_BRANCH) || self.aims.is_alone {
             self.stop_independent_faults();
         }
         for (at, _) in &mut self.recoveries {
@@ -137,11 +161,14 @@ impl ActiveNemesis {
                 _ => {}
             }
         }
-        while let Some(focus) = focus.filter(|_| self.injections.is_empty() || self.rng.chance(0.3)) {
-            let target = if self.rng.chance(0.6) { focus } else { self.any_peer() };
+        while let Some(focus) = focus.filter(|_| self.injections.is_empty() || self.rng.chance(odds::FURTHER_FAULT)) {
+            let target = if self.rng.chance(odds::FOCUS) { focus } else { self.any_peer() };
             let duration = nanos(self.nemesis.duration);
-            let delay =
-                if self.rng.chance(0.4) { 0 } else { log_uniform(&mut self.rng, duration / 5000, duration / 50) };
+            let delay = if self.rng.chance(odds::PROMPT_FAULT) {
+                0
+            } else {
+                log_uniform(&mut self.rng, duration / 5000, duration / 50)
+            };
             let Some(injection) = fresh.draw_injection(&mut self.rng) else { break };
             self.injections.push((time + delay, injection, target));
         }
@@ -152,7 +179,7 @@ impl ActiveNemesis {
         if time <= self.window.start && self.nemesis.kinds.contains(&FaultKind::Delay) {
             self.injections.extend(draw_scheduler(&mut self.rng, &self.window, self.peers));
         }
-        let is_immediate = time > self.window.start || self.rng.chance(0.3);
+        let is_immediate = time > self.window.start || self.rng.chance(odds::PROMPT_EPISODES);
         let wait = if is_immediate { 0 } else { self.rng.below(nanos(self.nemesis.duration) / 2 + 1) };
         let earliest = time.max(self.window.start) + wait;
         let episodes = self.episodes.insert(Episodes::draw(&mut self.rng, &self.nemesis, earliest, self.peers));
@@ -160,7 +187,7 @@ impl ActiveNemesis {
             self.injections.clear();
         }
         // Sometimes leave out the independent faults, which can mask the effect of an episode.
-        if self.rng.chance(0.3) || episodes.is_schism {
+        if self.rng.chance(odds::ONLY_EPISODES) || episodes.is_schism {
             self.stop_independent_faults();
         }
     }
@@ -179,7 +206,8 @@ impl ActiveNemesis {
     }
 
     pub(super) fn allows(&self, lone: Lone) -> bool {
-        !self.window.is_empty() && self.targets.as_ref().is_some_and(|it| it.allows(lone, &self.nemesis.kinds))
+        !self.window.is_empty()
+            && self.targets.as_ref().is_some_and(|targets| targets.allows(lone, &self.nemesis.kinds))
     }
 
     /// Replaces all faults by this one, if it is allowed.
@@ -219,13 +247,13 @@ impl ActiveNemesis {
         self.injections.clear();
         self.stop_independent_faults();
         // A power cut would mostly undo the change that has just been made, and so repeat an earlier point.
-        let follows_change = matches!(SiteKind::of(&chosen.point.site), Some(SiteKind::Write | SiteKind::Metadata));
+        let follows_change = matches!(chosen.point.site.kind(), SiteKind::Write | SiteKind::Metadata);
         let keeps_changes = match chosen.point.aim {
             Aim::StalledSync => true,
             Aim::HastySend => false,
             _ => follows_change,
         };
-        self.swarm.preferred_way = Some(self.draw_sudden_way(if keeps_changes { 0.7 } else { 0.0 }));
+        self.swarm.preferred_way = Some(self.draw_sudden_way(if keeps_changes { odds::KEEP_CHANGES } else { 0.0 }));
         self.aims.follow(&mut self.rng, chosen);
     }
 
@@ -312,7 +340,7 @@ impl ActiveNemesis {
             let length = self.length(time, injection);
             self.inject(time, injection.action, length, target, run_view, out);
             // Many bugs need the same fault twice in quick succession.
-            if !matches!(injection.action, Action::Shuffle | Action::Demote) && self.rng.chance(0.2) {
+            if !matches!(injection.action, Action::Shuffle | Action::Demote) && self.rng.chance(odds::REPEAT) {
                 let again = time + log_uniform(&mut self.rng, injection.length / 100, injection.length);
                 self.injections.push((again, injection, target));
             }
@@ -367,7 +395,7 @@ impl ActiveNemesis {
             return;
         }
         // Skip the cooldown half of the time, so that consecutive signals, as in a broadcast, can each trigger a fault.
-        *earliest = time + if self.rng.chance(0.5) { 0 } else { reaction.pause };
+        *earliest = time + if self.rng.chance(odds::NO_COOLDOWN) { 0 } else { reaction.pause };
         let Reaction { injection, delay, at_receiver, .. } = *reaction;
         let action = match injection.action {
             Action::Drop if self.has_sessions && flight.is_some_and(|flight| !self.break_session(time, flight)) => {
@@ -417,177 +445,7 @@ impl ActiveNemesis {
         Duration::from_nanos(length.min(self.window.end - time))
     }
 
-    fn inject(
-        &mut self,
-        time: u64,
-        action: Action,
-        length: Duration,
-        target: u32,
-        run_view: &dyn RunView,
-        out: &mut Decided,
-    ) {
-        if time < self.quiet_until {
-            return;
-        }
-        let is_victim = self.victims.binary_search(&target).is_ok() && run_view.is_up(target);
-        let peers = one(target);
-        let (fault, recovery) = match action {
-            Action::Crash | Action::KeepDown | Action::Reboot | Action::CrashSeveral | Action::Kill | Action::Stop => {
-                let length = if action == Action::Reboot { 1 } else { nanos(length) };
-                let targets = if action == Action::CrashSeveral { self.group(target) } else { vec![target] };
-                let end = (action != Action::Kill).then_some(time + length);
-                for target in targets {
-                    let way = match action {
-                        Action::Stop => FaultKind::Shutdown,
-                        // Its kernel then refuses the clients at once, so they keep the other servers busy.
-                        Action::KeepDown if has_way_down(&self.nemesis.kinds, FaultKind::Sigkill) => FaultKind::Sigkill,
-                        _ => self.swarm.way_down(&self.nemesis.kinds, time, target),
-                    };
-                    self.crash(time, end, target, way, run_view, out);
-                }
-                return;
-            }
-            Action::Suspend => {
-                self.inject(time, Action::Pause, length, target, run_view, out);
-                (self.partition(Action::Isolate, target), Some(Fault::Heal))
-            }
-            Action::PauseApart => {
-                self.inject(time, Action::Pause, length * 4 / 5, target, run_view, out);
-                let others = self.victims.iter().copied().filter(|server| *server != target);
-                (Fault::Cut { from: peers, to: Peers::Numbers(others.collect()), both: true }, Some(Fault::Heal))
-            }
-            Action::TurnAway => {
-                let clients = Vec::from_iter((1..=self.peers).filter(|peer| !self.victims.contains(peer)));
-                if clients.is_empty() || !self.nemesis.kinds.contains(&FaultKind::Partition) {
-                    return;
-                }
-                (Fault::Cut { from: Peers::Numbers(clients), to: peers, both: false }, Some(Fault::Heal))
-            }
-            Action::SplitBroadcast => return self.split_broadcast(time, nanos(length), target, out),
-            Action::Bridge => {
-                self.bursts.push(Burst { peer: target, calls: RIVAL_CALLS });
-                let mut half = Vec::from_iter(self.victims.iter().copied().filter(|server| *server != target));
-                let other_half = Peers::Numbers(half.split_off(half.len() / 2));
-                (Fault::Cut { from: Peers::Numbers(half), to: other_half, both: true }, Some(Fault::Heal))
-            }
-            Action::Unplug if !self.down.contains(&target) => return,
-            Action::Unplug => (Fault::Crash { peers }, None),
-            Action::Pause | Action::Clock if !is_victim => return,
-            Action::Pause => (Fault::Pause { peers: peers.clone() }, Some(Fault::Resume { peers })),
-            Action::Clock => {
-                let offset_ns = nanos(length) as i64 * [-1, 1][self.rng.below(2) as usize];
-                let drift_ppm = [-200_000, 0, 0, 200_000][self.rng.below(4) as usize];
-                let reset = Fault::Clock { peers: peers.clone(), offset_ns: 0, drift_ppm: 0 };
-                (Fault::Clock { peers, offset_ns, drift_ppm }, Some(reset))
-            }
-            Action::Isolate | Action::Split | Action::Cut => {
-                if self.rng.chance(0.5) {
-                    out.push((time, Fault::DropInFlight));
-                }
-                (self.partition(action, target), Some(Fault::Heal))
-            }
-            Action::Drop | Action::Hold => {
-                let (from, to) = self.links(target);
-                let action = if action == Action::Drop { Intercept::DropFor } else { Intercept::HoldFor };
-                (Fault::Intercept { messages: Messages { from, to, kind: None }, action: action(length) }, None)
-            }
-            Action::Lossy | Action::Reorder | Action::Duplicate | Action::Shuffle | Action::Demote => {
-                let (from, to) = match action {
-                    Action::Shuffle => (Peers::All, Peers::All),
-                    Action::Demote => {
-                        let receiver = self.any_peer();
-                        (peers, Peers::Numbers(self.group(receiver)))
-                    }
-                    _ if self.rng.chance(0.5) => (Peers::All, Peers::All),
-                    _ => self.links(target),
-                };
-                let conditions = Some(self.conditions(action, length));
-                let reset = Fault::Link { from: from.clone(), to: to.clone(), conditions: None };
-                (Fault::Link { from, to, conditions }, Some(reset))
-            }
-            Action::Request(index) => {
-                let other = self.any_peer();
-                let text = self.nemesis.requests[index].replace("{peer}", &other.to_string());
-                (Fault::Request { peers: if self.rng.chance(0.5) { Peers::All } else { peers }, text }, None)
-            }
-        };
-        out.push((time, fault));
-        self.aims.fallback = None;
-        if let Some(recovery) = recovery {
-            self.recoveries.retain(|(_, known)| *known != recovery);
-            self.recoveries.push((time + nanos(length), recovery));
-        }
-    }
-
-    /// Takes a peer down until `end`, or permanently for `None`, unless that would exceed the fault model.
-    fn crash(
-        &mut self,
-        time: u64,
-        end: Option<u64>,
-        peer: u32,
-        way: FaultKind,
-        run_view: &dyn RunView,
-        out: &mut Decided,
-    ) {
-        // A restart waits for a graceful stop, which can thus outlast its fault.
-        let overdue = || run_view.stopping(&mut self.victims.iter().copied().filter(|it| !self.down.contains(it)));
-        let has_room = self.nemesis.down_max.is_none_or(|most| self.down.len() + overdue() < most as usize)
-            && (end.is_some() || 2 * (self.killed + 1) < self.victims.len());
-        let is_running = run_view.is_up(peer) && run_view.stopping(&mut [peer].into_iter()) == 0;
-        if !has_room || self.victims.binary_search(&peer).is_err() || !is_running || self.down.contains(&peer) {
-            return;
-        }
-        self.down.push(peer);
-        self.aims.fallback = None;
-        let fault = match way {
-            FaultKind::Sigkill => Fault::Kill { peers: one(peer) },
-            FaultKind::Shutdown => Fault::Shutdown { peers: one(peer) },
-            _ => Fault::Crash { peers: one(peer) },
-        };
-        out.push((time, fault));
-        let Some(end) = end else { return self.killed += 1 };
-        let is_lost = self.may_lose_disk.binary_search(&peer).is_ok() && self.rng.chance(0.5);
-        let disk = if is_lost { DiskFate::Lost } else { DiskFate::Kept };
-        self.recoveries.push((end, Fault::Restart { peers: one(peer), disk }));
-    }
-
-    fn partition(&mut self, action: Action, target: u32) -> Fault {
-        match action {
-            Action::Isolate => Fault::Partition { groups: vec![one(target)] },
-            Action::Split => Fault::Partition { groups: vec![Peers::Numbers(self.group(target))] },
-            _ => {
-                let (from, to) = self.links(target);
-                Fault::Cut { from, to, both: self.rng.chance(0.5) }
-            }
-        }
-    }
-
-    fn conditions(&mut self, action: Action, length: Duration) -> Conditions {
-        let share = [0.1, 0.3, 0.6][self.rng.below(3) as usize];
-        let reordered = Conditions { reordering: share, reordering_by: length, ..Conditions::default() };
-        match action {
-            Action::Lossy => Conditions { loss: share, ..Conditions::default() },
-            Action::Duplicate => Conditions { duplication: share, ..reordered },
-            Action::Shuffle | Action::Demote => {
-                scheduler_conditions(&mut self.rng, action, nanos(self.nemesis.duration))
-            }
-            _ => reordered,
-        }
-    }
-
     fn any_peer(&mut self) -> u32 {
         1 + self.rng.below(self.peers.into()) as u32
-    }
-
-    /// Returns `target` plus each other peer with probability 1/2.
-    fn group(&mut self, target: u32) -> Vec<u32> {
-        (1..=self.peers).filter(|&peer| peer == target || self.rng.chance(0.5)).collect()
-    }
-
-    /// Picks random inbound or outbound links of `target`, as (senders, receivers).
-    fn links(&mut self, target: u32) -> (Peers, Peers) {
-        let other = self.any_peer();
-        let others = if other == target || self.rng.chance(0.4) { Peers::All } else { one(other) };
-        if self.rng.chance(0.6) { (one(target), others) } else { (others, one(target)) }
     }
 }

@@ -9,8 +9,20 @@ use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::FaultKind;
 
-use super::pick;
 use super::swarm::{Action, Injection};
+use crate::draws::pick;
+
+/// The probabilities of the draws in this file.
+mod odds {
+    /// The other servers reboot during an outage.
+    pub const OTHERS_REBOOT: f64 = 0.5;
+    /// The server crashes again while it catches up.
+    pub const CRASH_IN_RECOVERY: f64 = 0.7;
+    /// The other servers reboot during a lone outage.
+    pub const OTHERS_REBOOT_IN_LONE: f64 = 0.7;
+    /// An absent server is paused, and not cut off.
+    pub const PAUSE: f64 = 0.7;
+}
 
 /// The smallest cluster that has a majority without one of its servers.
 pub(super) const SERVERS_MIN: usize = 3;
@@ -39,11 +51,11 @@ impl Outage {
         // The nemesis varies a length by half, so the server is down for at least two eighths.
         let mut crashes = vec![(from, Injection { action: Action::Crash, length: 4 * eighth }, server)];
         // After a restart, the others no longer have in memory what it has missed.
-        if rng.chance(0.5) {
+        if rng.chance(odds::OTHERS_REBOOT) {
             let others = servers.iter().filter(|other| **other != server);
             crashes.extend(others.map(|other| (from + eighth + rng.below(eighth), Injection::REBOOT, *other)));
         }
-        Some(Self { server, from, crashes, crashes_in_recovery: rng.chance(0.7) })
+        Some(Self { server, from, crashes, crashes_in_recovery: rng.chance(odds::CRASH_IN_RECOVERY) })
     }
 
     /// Draws one for a run without other faults. The others restart only near its end, when they are furthest ahead.
@@ -53,7 +65,7 @@ impl Outage {
         let from = window.start + rng.below(eighth);
         let length = 3 * eighth + rng.below(2 * eighth);
         let mut crashes = vec![(from, Injection { action: Action::KeepDown, length }, server)];
-        if rng.chance(0.7) {
+        if rng.chance(odds::OTHERS_REBOOT_IN_LONE) {
             let others = servers.iter().filter(|other| **other != server);
             crashes.extend(others.map(|other| (from + length - rng.below(eighth), Injection::REBOOT, *other)));
         }
@@ -72,8 +84,11 @@ pub(super) fn draw_absence(
     if servers.len() < 2 || window.is_empty() || !rng.chance(CHANCE) {
         return None;
     }
-    let (kind, action) =
-        if rng.chance(0.7) { (FaultKind::Pause, Action::Pause) } else { (FaultKind::Partition, Action::Isolate) };
+    let (kind, action) = if rng.chance(odds::PAUSE) {
+        (FaultKind::Pause, Action::Pause)
+    } else {
+        (FaultKind::Partition, Action::Isolate)
+    };
     let eighth = (window.end - window.start).div_ceil(8);
     let from = window.start + rng.below(3 * eighth);
     kinds.contains(&kind).then_some((from, Injection { action, length: 3 * eighth }, *rng.choose(servers)?))

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use rumormill_core::plan::Fault;
 use rumormill_core::plan::templates::FAULTS_STOPPED;
 
-use super::{Decided, RunView, one};
+use crate::steering::{Decided, RunView, one};
 
 /// How often it looks whether the faults have ended, in nanoseconds.
 const POLL: u64 = 20_000_000;

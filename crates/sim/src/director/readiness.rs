@@ -8,14 +8,14 @@ use std::collections::{BTreeMap, VecDeque};
 use rumormill_core::plan::templates::Command;
 use rumormill_core::plan::words::span;
 use rumormill_core::plan::{Fault, Timed};
+use rumormill_core::time::nanos;
 use rumormill_core::trace::{COMPLETED, OUTPUT, READY, SETUP_COMPLETE};
-use rumormill_core::{Duration, escape, time::nanos};
+use rumormill_core::{Duration, escape};
 
-use super::Decided;
 use super::template::{FIRST_CALL, call};
 use crate::Settings;
-use crate::lock_step::wire::REFUSED;
-use crate::shard::buffer::Observed;
+use crate::event::Observed;
+use crate::steering::Decided;
 
 /// How much of the end of a host's log an error shows.
 const LINES_MAX: usize = 12;
@@ -51,7 +51,7 @@ impl Readiness {
             Fault::AwaitReady { peers } if timed.fault.needs_director() => Some((timed.at, peers)),
             _ => None,
         })?;
-        let starting = peers.resolve(settings.seed, settings.peers).into_iter().map(|it| (it, Starting::default()));
+        let starting = peers.resolve(settings.seed, settings.peers).into_iter().map(|peer| (peer, Starting::default()));
         let is_held = |timed: &mut &Timed| {
             timed.at >= from && !timed.fault.is_setting() && !matches!(timed.fault, Fault::FinalReads(_))
         };
@@ -118,7 +118,7 @@ impl Readiness {
         let [ready, end_text, limit] = [self.from + delay, end, self.time_limit].map(span);
         (end > self.time_limit).then(|| {
             format!(
-                "{REFUSED}the hosts were ready at {ready}, so the plan lasts until {end_text}. Raise the time limit of \
+                "the hosts were ready at {ready}, so the plan lasts until {end_text}. Raise the time limit of \
                  {limit}, with `stop` in the experiment"
             )
         })
@@ -133,19 +133,18 @@ impl Readiness {
         let limit = span(self.time_limit);
         if self.starting.is_empty() && self.awaits_setup {
             return format!(
-                "{REFUSED}all hosts have started, but after {limit} no program has reported setup_complete. Report it from an \
+                "all hosts have started, but after {limit} no program has reported setup_complete. Report it from an \
                  entry point, or write an experiment with servers(.., setup_complete = False)"
             );
         }
-        let Some(Starting { obstacle, last_lines }) = self.starting.values().find(|it| !it.obstacle.is_empty()) else {
-            return format!(
-                "{REFUSED}await_ready() has waited for {limit}; it is for hosts of servers(..) that are up"
-            );
+        let Some(Starting { obstacle, last_lines }) = self.starting.values().find(|host| !host.obstacle.is_empty())
+        else {
+            return format!("await_ready() has waited for {limit}; it is for hosts of servers(..) that are up");
         };
         let lines: String = last_lines.iter().map(|line| format!("\n    {}", escape::terminal(line))).collect();
         let log = if lines.is_empty() { "It has printed nothing".into() } else { format!("Its last lines:{lines}") };
         format!(
-            "{REFUSED}a host never got ready: after {limit}, {obstacle}. If it is only slow, raise the time limit with \
+            "a host never got ready: after {limit}, {obstacle}. If it is only slow, raise the time limit with \
              stop = targets_met(within = ..). {log}"
         )
     }

@@ -10,8 +10,14 @@ use std::time::Duration;
 use rumormill_core::Rng;
 use rumormill_core::plan::Conditions;
 
-use super::log_uniform;
 use super::swarm::{Action, Injection};
+use crate::draws::log_uniform;
+
+/// The chance that only some messages are reordered.
+const PARTIAL_SHUFFLE_CHANCE: f64 = 0.5;
+
+/// The share of messages that such a shuffle delays.
+const PARTIAL_SHUFFLE_SHARE: f64 = 0.3;
 
 /// The most senders that get a priority at one point.
 const SENDERS_MAX: usize = 8;
@@ -21,7 +27,8 @@ pub(super) fn draw_scheduler(rng: &mut Rng, window: &Range<u64>, peers: u32) -> 
     let duration = window.end.saturating_sub(window.start);
     // A fault lasts at least half of its typical length, so these last until the window ends.
     let injection = |action| Injection { action, length: 2 * duration };
-    let (mut faults, all) = (Vec::new(), Vec::from_iter(1..=peers));
+    let mut faults = Vec::new();
+    let all = Vec::from_iter(1..=peers);
     match rng.below(8) {
         0 => faults.push((window.start, injection(Action::Shuffle), 1)),
         1..=3 => {
@@ -44,5 +51,9 @@ pub(super) fn scheduler_conditions(rng: &mut Rng, action: Action, duration: u64)
         return Conditions { delay, ..Conditions::default() };
     }
     let reordering_by = Duration::from_nanos(log_uniform(rng, duration / 50, duration / 3));
-    Conditions { reordering: if rng.chance(0.5) { 0.3 } else { 1.0 }, reordering_by, ..Conditions::default() }
+    Conditions {
+        reordering: if rng.chance(PARTIAL_SHUFFLE_CHANCE) { PARTIAL_SHUFFLE_SHARE } else { 1.0 },
+        reordering_by,
+        ..Conditions::default()
+    }
 }

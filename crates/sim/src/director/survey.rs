@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
+use rumormill_core::facts::Site;
 use rumormill_core::plan::SiteKind;
 use serde::{Deserialize, Serialize};
 
@@ -21,7 +22,7 @@ const SAMPLES_MAX: usize = 4096;
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct CrashPoint {
     pub(crate) aim: Aim,
-    pub(crate) site: String,
+    pub(crate) site: Site,
     /// A hash of the host and its previous site. It tells a reply after a sync from one before it.
     pub(crate) context: u64,
     pub(crate) time: u64,
@@ -43,8 +44,8 @@ pub(crate) struct Chosen {
 }
 
 impl CrashPoint {
-    pub(super) fn is_at(&self, time: u64, peer: u32, site: &str) -> bool {
-        self.time == time && self.peer == peer && self.site == site
+    pub(super) fn is_at(&self, time: u64, peer: u32, site: &Site) -> bool {
+        self.time == time && self.peer == peer && self.site == *site
     }
 }
 
@@ -92,29 +93,29 @@ pub(crate) struct Survey {
 }
 
 impl Survey {
-    pub(super) fn add(&mut self, time: u64, peer: u32, site: &str, openings: &[Opening]) {
+    pub(super) fn add(&mut self, time: u64, peer: u32, site: &Site, openings: &[Opening]) {
         if openings.is_empty() || self.samples.len() >= SAMPLES_MAX {
             return;
         }
         self.series.add_visit(peer, site);
         let context = hash(&(peer, self.last_sites.get(&peer).copied()));
         // These sites change nothing, and would hide the one that matters.
-        if !matches!(SiteKind::of(site), Some(SiteKind::BeforeSend | SiteKind::Open | SiteKind::Function)) {
+        if !site.kind().is_passive() {
             self.last_sites.insert(peer, hash(site));
         }
         let last_visit = self.last_visits.insert(hash(&(peer, site)), time).unwrap_or(0);
-        let is_send = SiteKind::of(site) == Some(SiteKind::Send);
+        let is_send = site.kind() == SiteKind::Send;
         if is_send {
             self.last_sends.insert(peer, time);
         }
         let has_just_sent = !is_send && self.last_sends.get(&peer) == Some(&time);
-        let openings = openings.iter().filter(|it| has_just_sent || it.aim != Aim::HastySend);
+        let openings = openings.iter().filter(|opening| has_just_sent || opening.aim != Aim::HastySend);
         // A plan has no way to name the second visit at one instant.
         for &Opening { nemesis, aim, since } in openings.filter(|_| last_visit < time) {
             let armed_at = time.saturating_sub(LEEWAY).max(last_visit + 1).max(since);
             let point = || CrashPoint {
                 aim,
-                site: site.into(),
+                site: site.clone(),
                 context,
                 time,
                 peer,
@@ -152,11 +153,12 @@ fn a_series_has_the_syncs_of_different_files() {
     let series_of = |sites: &[&str]| {
         let mut survey = Survey::default();
         for (time, site) in (1..).zip(sites) {
-            survey.add(time, 1, site, &[Opening { nemesis: 0, aim: Aim::FailedSync, since: 0 }]);
+            survey.add(time, 1, &Site::parse(site).unwrap(), &[Opening { nemesis: 0, aim: Aim::FailedSync, since: 0 }]);
         }
         Vec::from_iter(survey.finish().series.iter().map(|point| point.time))
     };
-    let (write, sync) = ("after write /host/#", "before fsync /host/#");
+    let write = "after write /host/#";
+    let sync = "before fsync /host/#";
     assert_eq!(series_of(&[write, write, sync, "before fsync /host/log", sync, write, sync]), [3, 5]);
     assert!(series_of(&[sync; 20]).is_empty());
     assert!(series_of(&[write, sync, write, sync]).is_empty());
@@ -166,11 +168,11 @@ fn a_series_has_the_syncs_of_different_files() {
 fn a_send_is_hasty_if_its_host_writes_right_after_it() {
     let mut survey = Survey::default();
     let opening = |aim| [Opening { nemesis: 0, aim, since: 0 }];
-    survey.add(1, 1, "after write /host/before", &opening(Aim::HastySend));
-    survey.add(1, 1, "after send to port 7000", &opening(Aim::HastySend));
-    survey.add(1, 2, "after write /host/elsewhere", &opening(Aim::HastySend));
-    survey.add(1, 1, "after write /host/vote", &opening(Aim::HastySend));
-    survey.add(2, 1, "after write /host/later", &opening(Aim::HastySend));
+    survey.add(1, 1, &Site::parse("after write /host/before").unwrap(), &opening(Aim::HastySend));
+    survey.add(1, 1, &Site::parse("after send to port 7000").unwrap(), &opening(Aim::HastySend));
+    survey.add(1, 2, &Site::parse("after write /host/elsewhere").unwrap(), &opening(Aim::HastySend));
+    survey.add(1, 1, &Site::parse("after write /host/vote").unwrap(), &opening(Aim::HastySend));
+    survey.add(2, 1, &Site::parse("after write /host/later").unwrap(), &opening(Aim::HastySend));
     let hasty = survey.finish().take_points(|aim| aim == Aim::HastySend).samples;
-    assert_eq!(Vec::from_iter(hasty.iter().map(|it| &*it.point.site)), ["after write /host/vote"]);
+    assert_eq!(Vec::from_iter(hasty.iter().map(|surveyed| surveyed.point.site.name())), ["after write /host/vote"]);
 }

@@ -5,7 +5,22 @@ use rumormill_core::coverage::hash;
 use rumormill_core::plan::{FaultKind, Nemesis};
 use serde::{Deserialize, Serialize};
 
-use super::log_uniform;
+use crate::draws::{log_uniform, pick};
+
+/// The chance that a reaction follows its signal without a delay.
+const PROMPT_REACTION_CHANCE: f64 = 0.6;
+
+/// The chance that it hits the receiver of the message.
+const AT_RECEIVER_CHANCE: f64 = 0.25;
+
+/// The share of signals that have a reaction. A run picks one.
+const REACTIVITIES: [f64; 4] = [0.0, 0.2, 0.4, 0.7];
+
+/// The chance that a signal triggers its reaction. Each reaction picks one.
+const REACTION_CHANCES: [f64; 3] = [1.0, 0.5, 0.2];
+
+/// The chance that a fault point fires. Each point picks one.
+const FAULT_POINT_CHANCES: [f64; 6] = [0.0, 0.0, 0.02, 0.1, 0.3, 0.8];
 
 /// The faults of a nemesis after a reseeding.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -131,7 +146,7 @@ impl SwarmConfig {
         all.truncate(1 + rng.below(all.len().clamp(1, 7) as u64) as usize);
         let injections = all.into_iter().map(|action| Injection { action, length: length(rng, duration) }).collect();
         let gap = log_uniform(rng, duration / 50, duration / 2);
-        let reactivity = [0.0, 0.2, 0.4, 0.7][rng.below(4) as usize];
+        let reactivity = pick(rng, REACTIVITIES);
         Self { injections, gap, reactivity, preferred_way: None, duration, salt: rng.next_u64() }
     }
 
@@ -142,7 +157,7 @@ impl SwarmConfig {
     /// Returns whether a fault point fires. A run enables two thirds of the points, each with a probability of its own.
     pub(super) fn fires(&self, time: u64, peer: u32, point: &str) -> bool {
         let key = self.salt ^ hash(point);
-        let probability = [0.0, 0.0, 0.02, 0.1, 0.3, 0.8][Rng::new(key).below(6) as usize];
+        let probability = pick(&mut Rng::new(key), FAULT_POINT_CHANCES);
         Rng::new(hash(&(key, time, peer))).chance(probability)
     }
 
@@ -165,10 +180,14 @@ impl SwarmConfig {
         let injection = self.draw_injection(rng).filter(|_| rng.chance(self.reactivity))?;
         Some(Reaction {
             injection: Injection { length: length(rng, self.duration), ..injection },
-            probability: [1.0, 0.5, 0.2][rng.below(3) as usize],
-            delay: if rng.chance(0.6) { 0 } else { log_uniform(rng, self.duration / 1000, self.duration / 10) },
+            probability: pick(rng, REACTION_CHANCES),
+            delay: if rng.chance(PROMPT_REACTION_CHANCE) {
+                0
+            } else {
+                log_uniform(rng, self.duration / 1000, self.duration / 10)
+            },
             pause: log_uniform(rng, self.duration / 50, self.duration / 2),
-            at_receiver: rng.chance(0.25),
+            at_receiver: rng.chance(AT_RECEIVER_CHANCE),
         })
     }
 }

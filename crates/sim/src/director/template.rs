@@ -11,11 +11,13 @@ use std::sync::Arc;
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
+use rumormill_core::facts::ClientCall;
 use rumormill_core::plan::Fault;
 use rumormill_core::plan::templates::{Command, Role};
 use serde_json::json;
 
-use super::one;
+use crate::steering::one;
+
 pub(super) use closing::Closing;
 pub(super) use drivers::Drivers;
 
@@ -51,6 +53,6 @@ impl Template {
 }
 
 pub(super) fn call(command: &Command, id: u64) -> Fault {
-    let text = format!("#{id} {}", json!({ "f": command.name, "template": command.template }));
+    let text = ClientCall { id, operation: json!({ "f": command.name, "template": command.template }) }.to_string();
     Fault::Request { peers: one(command.peer), text }
 }

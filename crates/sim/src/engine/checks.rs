@@ -1,12 +1,12 @@
 //! Installs the invariant monitors and runs the final property checks of a run.
 
+use rumormill_core::facts::Complaint;
 use rumormill_core::property::{Peers, Violation, World};
 use rumormill_core::trace::Event as TraceEvent;
 use rumormill_core::{Instant, Outcome, Protocol};
 
 use super::Engine;
-use crate::event::Layout;
-use crate::machine::Simulable;
+use crate::event::{Layout, Simulable};
 use crate::monitor::{Checks, InvariantMonitor};
 use crate::peers::UP;
 use crate::recording::{Kinds, Recording};
@@ -29,6 +29,11 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
 
     pub(super) fn violations(&self) -> Vec<Violation> {
         self.shards[0].monitor.as_ref().map(|monitor| monitor.violations.clone()).unwrap_or_default()
+    }
+
+    pub(super) fn complaint_of(&self, violation: &Violation) -> Complaint {
+        let mut monitors = self.shards.iter().filter_map(|shard| shard.monitor.as_ref());
+        monitors.find_map(|monitor| monitor.complaint_of(violation)).expect("some shard has found it").clone()
     }
 
     /// Returns the violations that the run would have if it ended now, or `None` if a monitor cannot be copied.

@@ -3,9 +3,8 @@
 use rumormill_core::{Instant, PeerId, Wire};
 
 use super::Engine;
-use crate::event::{EventOf, Hold, Input, Layout};
+use crate::event::{EventOf, Hold, Input, Layout, Simulable};
 use crate::inspection::{Clock, DiskEntry, DiskView, Inspection, Listed, PeerStatus, Pending, What};
-use crate::machine::Simulable;
 use crate::peers::disk::Held;
 use crate::peers::{AWAY, BACKLOGGED, CRASHED, UP};
 use crate::recording::{Recording, name_of, text_of};

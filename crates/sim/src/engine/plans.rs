@@ -6,9 +6,8 @@ use rumormill_core::Outcome;
 use rumormill_core::plan::{Fault, FinalReads, Peers, Plan, Timed};
 
 use super::Engine;
-use crate::event::Layout;
+use crate::event::{Layout, Simulable};
 use crate::faults::ScheduledFault;
-use crate::machine::Simulable;
 
 fn timed(scheduled: &ScheduledFault) -> Timed {
     Timed { at: Duration::from_nanos(scheduled.at), fault: scheduled.fault.clone() }
@@ -20,7 +19,8 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         let shard = &self.shards[0];
         let timeline = shard.timeline.iter().filter(|it| has_final_calls || !it.is_final).map(|it| timed(it));
         // A run that ends before its hosts are ready gets the plan of one in which they are ready just then.
-        let mut released = shard.director.as_ref().filter(|director| !director.held().is_empty()).cloned();
+        let mut released =
+            shard.director.as_ref().filter(|director| !director.held().is_empty()).map(|director| director.duplicate());
         released.iter_mut().for_each(|director| director.release(self.scheduler.now()));
         let director = released.as_ref().or(shard.director.as_ref());
         let mut faults: Vec<Timed> = timeline.chain(director.iter().flat_map(|it| it.outstanding())).collect();

@@ -5,8 +5,7 @@ use rumormill_core::trace::EventId;
 
 use super::Engine;
 use super::scheduler::Step;
-use crate::event::Layout;
-use crate::machine::Simulable;
+use crate::event::{Layout, Simulable};
 use crate::recording::Recording;
 use crate::shard::probe::Probe;
 

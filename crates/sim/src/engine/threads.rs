@@ -7,8 +7,7 @@ use rumormill_core::trace::Event as TraceEvent;
 use super::emit;
 use super::exchange::Exchange;
 use super::scheduler::{Scheduler, Step};
-use crate::event::{EventOf, Layout};
-use crate::machine::Simulable;
+use crate::event::{EventOf, Layout, Simulable};
 use crate::recording::Recording;
 use crate::shard::Shard;
 

@@ -16,7 +16,8 @@ use serde_json::value::RawValue;
 
 use super::effects::{Collector, QueryHost, Timers};
 use super::wire::{Check, Command, Greeting, Handle, Hello, Octets, PropertyInfo, Reply, Scope, VERSION};
-use crate::search::{SEARCH_VERSION, Subject, remote};
+use crate::pipeline::remote::{self, SEARCH_VERSION};
+use crate::search::subject::Subject;
 use crate::tree::{Tree, tree};
 use crate::{Simulate, catch_panic};
 
@@ -160,7 +161,7 @@ impl<P: Hosted> Server<'_, P> {
     fn hello(&self) -> Hello {
         let describe = |property: &Property<P>| {
             let (scope, monitor) = match &property.rule {
-                Rule::Each(_) => (Scope::Each, None),
+                Rule::Each(_) | Rule::Reported(_) => (Scope::Each, None),
                 Rule::Always(_) => (Scope::Always, None),
                 Rule::Incremental(_) => (Scope::Incremental, None),
                 Rule::Trace(monitor) => (Scope::Trace, Some(monitor())),
@@ -294,6 +295,7 @@ impl<P: Hosted> Server<'_, P> {
         let peer = peer.map(|peer| Peer { seat: peer.seat, is_up: true, state: &peer.state, config, time });
         match &self.protocol.properties.get(check.property).ok_or(UNKNOWN)?.rule {
             Rule::Each(holds) => holds(&peer?),
+            Rule::Reported(complaint) => complaint(&peer?).map_or(Ok(()), |complaint| Err(complaint.into())),
             Rule::Always(holds) | Rule::Eventually(holds) => holds(&world),
             Rule::Incremental(new) => {
                 self.invariants.entry(check.memory).or_insert_with(|| new.fork()).check(&peer?, &world)
@@ -323,5 +325,25 @@ impl<P: Hosted> Peers<P> for States<'_, P> {
 
     fn peer(&self, peerid: u32) -> (&P, bool) {
         self.0[peerid as usize - 1]
+    }
+}
+
+impl Subject {
+    /// Serves the protocol to the `rumormill` that started this program, like [`serve`](crate::lock_step::serve). A
+    /// search runs inside this process.
+    ///
+    /// # Errors
+    /// When `rumormill` did not start this program.
+    #[cfg(unix)]
+    pub fn serve(&self) -> Result<(), String> {
+        let served = Served {
+            type_name: self.type_name,
+            properties: self.audit.properties.clone(),
+            configure: &*self.configure,
+            clone: self.clone,
+            view: &|state| (self.view)(state.as_any()),
+            subject: Some(self),
+        };
+        served.serve()
     }
 }

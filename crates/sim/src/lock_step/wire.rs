@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 
 use rumormill_core::trace::{Event, Kind};
-use rumormill_core::{Parameters, Rng};
+use rumormill_core::{Parameters, Rng, facts};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
@@ -17,13 +17,13 @@ pub const VERSION: u32 = 1;
 pub const LINE_BYTES_MAX: u64 = 16 << 20;
 
 /// The prefix that marks an error in the program's source. Such an error ends a search without a counterexample.
-pub const REFUSED: &str = rumormill_core::property::REFUSED;
+pub const REFUSED: &str = facts::REFUSED;
 
 /// The part of such an error that marks a thread which computes or spins for longer than its timeout.
-pub const STUCK: &str = "without a system call, and is at the address";
+pub const STUCK: &str = facts::STUCK;
 
 /// The start of the error of a program that hangs.
-pub const HUNG: &str = "the program did not reply in time";
+pub const HUNG: &str = facts::HUNG;
 
 /// A host-assigned id of an object in the child: a configuration, a peer, or a property's state.
 pub type Handle = u64;

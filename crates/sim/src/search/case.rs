@@ -11,7 +11,7 @@ use rumormill_core::property::Property;
 use rumormill_core::{Parameters, Topology, Value};
 use serde::{Deserialize, Serialize};
 
-use super::{Assessment, CargoTest, Gap, Subject};
+use super::{CargoTest, Subject};
 use crate::{Report, Settings, Simulate, StopRule};
 
 const FORMAT: u32 = 1;
@@ -48,7 +48,7 @@ pub struct Case {
 }
 
 impl Case {
-    pub(super) fn json(subject: &Subject, settings: &Settings, report: &Report, reason: &str) -> String {
+    pub(crate) fn json(subject: &Subject, settings: &Settings, report: &Report, reason: &str) -> String {
         let Settings { seed, peers, topology, plan, parameters, time_limit, stop, .. } = settings.clone();
         let property = report.violations.first().map(|violation| violation.property.clone());
         let unchecked = subject.unchecked.iter().map(ToString::to_string).collect();
@@ -111,7 +111,8 @@ impl Case {
     #[must_use]
     pub fn settings(&self) -> Settings {
         let Self { seed, peers, topology, time_limit, stop, .. } = *self;
-        let (mut parameters, plan) = (self.parameters.clone(), self.plan.clone());
+        let mut parameters = self.parameters.clone();
+        let plan = self.plan.clone();
         parameters.0.entry("peers".into()).or_insert(Value::Count(peers.into()));
         Settings { topology, parameters, time_limit, stop, plan, ..Settings::new(seed, peers) }
     }
@@ -154,23 +155,8 @@ impl Case {
         }
     }
 
-    /// Runs the case, and explains it if it fails.
-    pub(crate) fn replay(self, subject: &Subject) -> Result<Report, String> {
-        let settings = self.settings();
-        let (saved_by, current) =
-            (self.version.clone().unwrap_or("0.1.2 or earlier".into()), env!("CARGO_PKG_VERSION"));
-        let (report, Assessment { gaps, .. }) = subject.run_or(&settings, || self.save(None, subject))?;
-        if let Some(why) = gaps.iter().find(|it| it.gap == Gap::Undecided) {
-            return Err(format!("inconclusive: {why}"));
-        }
-        let version =
-            if saved_by == current { String::new() } else { format!(" It was saved by Rumormill {saved_by}.") };
-        println!("The saved failure of seed {} no longer fails.{version}", settings.seed);
-        Ok(report)
-    }
-
     /// Saves the counterexample and the current test's name, by default under `target`. Returns a user-facing message.
-    pub(super) fn save(self, folder: Option<&Path>, subject: &Subject) -> String {
+    pub(crate) fn save(self, folder: Option<&Path>, subject: &Subject) -> String {
         let Some(place) = folder.map(PathBuf::from).or_else(CargoTest::scratch_folder) else { return String::new() };
         let name = subject.type_name.split('<').next().and_then(|path| path.rsplit("::").next()).unwrap_or_default();
         let stem = format!("{}-seed-{}", name.to_lowercase(), self.seed);

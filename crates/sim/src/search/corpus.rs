@@ -14,6 +14,9 @@ use crate::director::Style;
 use crate::peers::Sparse;
 use crate::shard::coverage::Hit;
 
+/// The chance that a branch point replaces one that is no dearer.
+const REPLACEMENT_CHANCE: f64 = 0.1;
+
 /// The maximum number of distinct values kept for each coverage item.
 const CELLS_MAX: usize = 1 << 18;
 
@@ -28,20 +31,20 @@ const CHOICE_WEIGHT: u64 = 16;
 
 /// A recipe for reproducing a run: its seed, and the points at which its fault generator (the director) was reseeded.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Path {
-    pub(super) seed: u64,
-    pub(super) peers: u32,
-    pub(super) reseedings: Vec<Reseeding>,
+pub(crate) struct Path {
+    pub(crate) seed: u64,
+    pub(crate) peers: u32,
+    pub(crate) reseedings: Vec<Reseeding>,
 }
 
 /// A reseeding of the director after all events up to `time`.
 #[derive(Clone, Copy, Serialize, Deserialize)]
-pub(super) struct Reseeding {
-    pub(super) time: u64,
-    pub(super) seed: u64,
+pub(crate) struct Reseeding {
+    pub(crate) time: u64,
+    pub(crate) seed: u64,
     /// The peer that was activated just before the reseeding. The first new faults favor it.
-    pub(super) focus: Option<u32>,
-    pub(super) style: Style,
+    pub(crate) focus: Option<u32>,
+    pub(crate) style: Style,
 }
 
 struct Cell {
@@ -60,7 +63,7 @@ struct Item {
 }
 
 /// (value, run count) pairs in discovery order, indexed by cluster size and then by coverage item.
-pub(super) type Covered = BTreeMap<u32, Vec<Vec<(u64, u64)>>>;
+pub(crate) type Covered = BTreeMap<u32, Vec<Vec<(u64, u64)>>>;
 
 impl Item {
     /// Returns the cell for a coverage value, creating it unless `CELLS_MAX` has been reached.
@@ -80,14 +83,14 @@ impl Item {
 }
 
 #[derive(Default)]
-pub(super) struct Corpus {
+pub(crate) struct Corpus {
     /// Coverage by cluster size, then by [`Hit::item`]. A state common in large clusters can be rare in small ones.
     sizes: BTreeMap<u32, Vec<Item>>,
 }
 
 impl Corpus {
     /// Adds a run's coverage. Hits whose time is within `window` become candidate branch points.
-    pub(super) fn add(&mut self, path: &Arc<Path>, hits: &[Hit], window: &Range<u64>, rng: &mut Rng) {
+    pub(crate) fn add(&mut self, path: &Arc<Path>, hits: &[Hit], window: &Range<u64>, rng: &mut Rng) {
         let items = self.sizes.entry(path.peers).or_default();
         for hit in hits {
             items.resize_with(items.len().max(hit.item + 1), Item::default);
@@ -102,14 +105,16 @@ impl Corpus {
             }
             match position.map(|position| &mut cell.paths[position]) {
                 None => cell.paths.push((Arc::clone(path), *hit)),
-                Some(kept) if hit.cost < kept.1.cost || rng.chance(0.1) => *kept = (Arc::clone(path), *hit),
+                Some(kept) if hit.cost < kept.1.cost || rng.chance(REPLACEMENT_CHANCE) => {
+                    *kept = (Arc::clone(path), *hit)
+                }
                 Some(_) => {}
             }
         }
     }
 
     /// Chooses a branch point for this cluster size: the rarest in a sample of one random coverage item's values.
-    pub(super) fn choose(&mut self, peers: u32, rng: &mut Rng) -> Option<(Arc<Path>, Hit)> {
+    pub(crate) fn choose(&mut self, peers: u32, rng: &mut Rng) -> Option<(Arc<Path>, Hit)> {
         let items = self.sizes.get_mut(&peers)?;
         // Weight each coverage item by its number of distinct values, capped lower for message orderings (item 0).
         let weight = |position: usize, item: &Item| (item.cells.len() as u64).min(if position == 0 { 1 } else { 32 });
@@ -125,12 +130,12 @@ impl Corpus {
         (0..2).filter_map(|_| rng.choose(&item.cells[position].paths)).min_by_key(|(_, hit)| hit.cost).cloned()
     }
 
-    pub(super) fn covered(&self) -> Covered {
+    pub(crate) fn covered(&self) -> Covered {
         self.sizes.iter().map(|(&peers, items)| (peers, items.iter().map(Item::covered).collect())).collect()
     }
 
     /// Merges the coverage counts of another search. Its branch points are not imported.
-    pub(super) fn absorb(&mut self, covered: Covered) {
+    pub(crate) fn absorb(&mut self, covered: Covered) {
         for (peers, theirs) in covered {
             let items = self.sizes.entry(peers).or_default();
             items.resize_with(items.len().max(theirs.len()), Item::default);
@@ -143,12 +148,12 @@ impl Corpus {
     }
 
     /// The number of distinct values seen for a coverage item.
-    pub(super) fn values(&self, item: usize) -> u64 {
+    pub(crate) fn values(&self, item: usize) -> u64 {
         self.item(item).flat_map(|item| item.index.keys()).collect::<BTreeSet<_>>().len() as u64
     }
 
     /// The number of runs that satisfied an assertion.
-    pub(super) fn runs(&self, item: usize) -> u64 {
+    pub(crate) fn runs(&self, item: usize) -> u64 {
         self.item(item).flat_map(|item| &item.cells).map(|cell| cell.runs).sum()
     }
 

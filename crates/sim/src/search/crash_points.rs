@@ -25,8 +25,8 @@ const COMMON_EVERY: u64 = 3;
 #[derive(Default)]
 pub(super) struct CrashPoints {
     /// By [`key`].
-    sites: BTreeMap<u64, Site>,
-    /// The tries by [`Site::folder`]. Each temporary file with a random name looks rare, but they share a folder.
+    sites: BTreeMap<u64, SiteStatistics>,
+    /// The tries by [`SiteStatistics::folder`]. Each temporary file with a random name looks rare, but they share a folder.
     folder_tries: BTreeMap<u64, u64>,
     choices: u64,
     /// The last series of syncs since the last round, with its seed.
@@ -34,7 +34,7 @@ pub(super) struct CrashPoints {
 }
 
 #[derive(Default)]
-struct Site {
+struct SiteStatistics {
     counts: Counts,
     /// A hash of the folder of its file, if it has one.
     folder: u64,
@@ -102,8 +102,10 @@ impl CrashPoints {
         }
         let Some(site) = entry_within(&mut self.sites, key(&point, is_of_branch), SITES_MAX) else { return };
         site.counts.visits += visits;
-        site.folder = hash(&point.site.rsplit(' ').next().and_then(|path| Some(path.rsplit_once('/')?.0)));
-        site.seeds += u64::from(site.last_seed.replace(seed) != Some(seed));
+        site.folder = hash(&point.site.folder());
+        if site.last_seed.replace(seed) != Some(seed) {
+            site.seeds += 1;
+        }
         let Some(context) = entry_within(&mut site.contexts, point.context, CONTEXTS_MAX) else { return };
         context.counts.visits += visits;
         if context.points.len() == POINTS_MAX {
@@ -115,14 +117,18 @@ impl CrashPoints {
     /// Returns a point that has not been tried, with its seed.
     fn choose(&mut self) -> Option<(u64, CrashPoint)> {
         self.choices += 1;
-        let sites = self.sites.values_mut().filter(|site| site.contexts.values().any(|it| !it.points.is_empty()));
+        let sites =
+            self.sites.values_mut().filter(|site| site.contexts.values().any(|context| !context.points.is_empty()));
         let site = if self.choices.is_multiple_of(COMMON_EVERY) {
             sites.max_by_key(|site| site.seeds / (site.counts.tries + 1))
         } else {
             sites.min_by_key(|site| site.counts.rank() * (1 + self.folder_tries.get(&site.folder).unwrap_or(&0)))
         }?;
-        let context =
-            site.contexts.values_mut().filter(|it| !it.points.is_empty()).min_by_key(|it| it.counts.rank())?;
+        let context = site
+            .contexts
+            .values_mut()
+            .filter(|context| !context.points.is_empty())
+            .min_by_key(|context| context.counts.rank())?;
         *self.folder_tries.entry(site.folder).or_default() += 1;
         site.counts.tries += 1;
         context.counts.tries += 1;

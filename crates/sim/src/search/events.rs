@@ -9,7 +9,7 @@ use rumormill_core::trace::{Event, EventId, Kind};
 
 use super::subject::{Purpose, Subject, advance, guarded};
 use crate::Settings;
-use crate::machine::Control;
+use crate::engine::Control;
 use crate::shard::observer::{Hook, Observer};
 
 /// An observer that forwards the full text of each sent or delivered message, with the id of its send event. The
@@ -36,7 +36,8 @@ impl Subject {
         sink: &mut dyn FnMut(&Event),
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<(), String> {
-        let ((sender, receiver), mut texts) = (channel(), BTreeMap::<EventId, Vec<String>>::new());
+        let (sender, receiver) = channel();
+        let mut texts = BTreeMap::<EventId, Vec<String>>::new();
         let mut complete = |event: &Event| {
             receiver.try_iter().for_each(|(sent, text)| texts.entry(sent).or_default().push(text));
             let sent = match (event.kind, event.cause) {

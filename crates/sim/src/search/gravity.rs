@@ -1,14 +1,12 @@
 //! Ranks the faults of hosts. A run can have a thousand stalls, among which its one failed sync must not be lost.
 
+use rumormill_core::facts::Site;
+use rumormill_core::facts::fault_points::{DISK_ERROR, SPLIT_WRITE};
 use rumormill_core::plan::{Fault, SiteKind, Strike};
-
-// Two fault points of the simulated kernel.
-const SPLIT_WRITE: &str = "TCP splits a write";
-const DISK_ERROR: &str = "the disk fails";
 
 /// How much a fault takes from a host. The gravest comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Gravity {
+pub(crate) enum Gravity {
     /// Data that it has written and synced.
     Damage,
     /// Its memory, its links, its disk's space, or the time of all its threads.
@@ -18,11 +16,13 @@ pub(super) enum Gravity {
 }
 
 impl Gravity {
-    pub(super) fn of(fault: &Fault) -> Self {
+    pub(crate) fn of(fault: &Fault) -> Self {
         match fault {
             Fault::Strike { strike: Strike::Fail | Strike::FlipBit(_) | Strike::Truncate(_), .. } => Self::Damage,
             // This stall leaves data exposed to a power cut.
-            Fault::Strike { site, .. } if SiteKind::of(site) == Some(SiteKind::BeforeSync) => Self::Outage,
+            Fault::Strike { site, .. } if Site::parse(site).is_some_and(|site| site.kind() == SiteKind::BeforeSync) => {
+                Self::Outage
+            }
             Fault::Strike { strike: Strike::Stall(_) | Strike::Slow(_), .. } => Self::Jitter,
             Fault::FaultPoint { name, .. } if name == SPLIT_WRITE => Self::Jitter,
             Fault::FaultPoint { name, .. } if name == DISK_ERROR => Self::Damage,

@@ -22,14 +22,15 @@ struct Request {
     #[serde(with = "crate::settings::StoredSettings")]
     settings: Settings,
     properties: Vec<String>,
-    #[serde(deserialize_with = "super::remote::names")]
+    #[serde(deserialize_with = "crate::evidence::summary::names")]
     false_suspects: Vec<&'static str>,
 }
 
 impl Worker<'_> {
     /// Runs a job in another process, if the subject asks for that.
     pub(super) fn run_isolated(&self, job: &Job) -> Option<JobOutput> {
-        let (subject, isolate) = (&self.search.subject, self.search.subject.isolate.as_ref()?);
+        let subject = &self.search.subject;
+        let isolate = self.search.subject.isolate.as_ref()?;
         let request = Request {
             job: job.clone(),
             settings: self.search.settings_of(job.seed()),

@@ -5,36 +5,48 @@ use std::sync::Arc;
 
 use rumormill_core::coverage::Probe;
 use rumormill_core::dynamic::Dynamic;
+use rumormill_core::facts::Symptom;
 use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::property::Violation;
 use rumormill_core::{Duration, Instant, Outcome, Rng};
 use serde::{Deserialize, Serialize};
 
 use super::corpus::{Path, Reseeding};
-use super::evidence::{StuckRuns, Witnessed, totals_of};
 use super::liveness::without_faults;
 use super::part::Failed;
 use super::subject::{Purpose, advance, advance_within, guarded, reason};
 use super::{Case, Fork, Search, Subject};
 use crate::determinism::RERUN_EVERY;
-use crate::director::{Chosen, Lone, Style, Survey, Surveyed, log_uniform};
-use crate::machine::{CheckedEngine, Control};
+use crate::director::{Chosen, Director, Lone, Style, Survey, Surveyed};
+use crate::draws::log_uniform;
+use crate::engine::{CheckedEngine, Control, totals_of};
+use crate::evidence::{StuckRuns, Summary, Witnessed};
 use crate::shard::coverage::Hit;
-use crate::shard::guards::{EVENT_LIMIT, NO_STORM};
-use crate::testing::Summary;
 use crate::{Report, Settings};
+
+/// The probabilities of the draws in this file.
+mod odds {
+    /// A branch of a protocol with abstract states has a schism.
+    pub const SCHISM: f64 = 0.15;
+    /// A branch of servers has one.
+    pub const SERVER_SCHISM: f64 = 0.6;
+    /// Another branch has episodes.
+    pub const EPISODES: f64 = 0.3;
+    /// A branch runs to its end, if the budget for that allows.
+    pub const HEALING: f64 = 0.25;
+}
 
 /// The maximum number of branches in one job.
 const BRANCHES_MAX: u64 = 64;
 
 /// Returns the number of events after which a branch is abandoned, given those of an average seed. Duplicates can start
 /// a message storm that would use up the whole search, and that is too long to shrink.
-pub(super) fn branch_events_max(seed_events: u64) -> u64 {
+pub(crate) fn branch_events_max(seed_events: u64) -> u64 {
     (100 * seed_events).max(100_000)
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) enum Job {
+pub(crate) enum Job {
     Seed(u64),
     /// Runs a seed again, with the sampled properties.
     Audit(u64),
@@ -61,7 +73,7 @@ pub(super) enum Job {
 }
 
 impl Job {
-    pub(super) fn seed(&self) -> u64 {
+    pub(crate) fn seed(&self) -> u64 {
         match self {
             Self::Seed(seed) | Self::Audit(seed) | Self::Restyled { seed, .. } | Self::Strike { seed, .. } => *seed,
             Self::Branches { path, .. } => path.seed,
@@ -70,27 +82,27 @@ impl Job {
 }
 
 #[derive(Default, Serialize, Deserialize)]
-pub(super) struct JobOutput {
-    pub(super) totals: Summary,
-    pub(super) witnessed: Witnessed,
+pub(crate) struct JobOutput {
+    pub(crate) totals: Summary,
+    pub(crate) witnessed: Witnessed,
     /// Each run's path, coverage and fault window.
-    pub(super) runs: Vec<(Path, Vec<Hit>, Range<u64>)>,
+    pub(crate) runs: Vec<(Path, Vec<Hit>, Range<u64>)>,
     /// The crash points of the run, with its seed.
-    pub(super) crash_points: Option<(u64, Surveyed)>,
+    pub(crate) crash_points: Option<(u64, Surveyed)>,
     /// Those that a seed could have had instead of its own faults.
-    pub(super) lone_faults: Vec<Lone>,
-    pub(super) failure: Option<Failed>,
+    pub(crate) lone_faults: Vec<Lone>,
+    pub(crate) failure: Option<Failed>,
     /// The outcome to report as the seed's.
-    pub(super) outcome: Option<Outcome>,
+    pub(crate) outcome: Option<Outcome>,
     /// See [`Worker::false_suspects`].
-    #[serde(deserialize_with = "super::remote::names")]
-    pub(super) false_suspects: Vec<&'static str>,
+    #[serde(deserialize_with = "crate::evidence::summary::names")]
+    pub(crate) false_suspects: Vec<&'static str>,
     /// The digest of a seed's own run, if that passed.
     digest: Option<[u64; 2]>,
     /// The events that branches have spent on running to their end.
     healing_events: u64,
     /// Whether the process of a branch has died.
-    pub(super) is_incomplete: bool,
+    pub(crate) is_incomplete: bool,
 }
 
 impl JobOutput {
@@ -107,7 +119,8 @@ impl JobOutput {
         let report = run.report();
         let has_passed = report.outcome == Outcome::Completed;
         self.witnessed.add(run);
-        (self.outcome, self.digest) = (Some(report.outcome), has_passed.then_some(report.digest.0));
+        self.outcome = Some(report.outcome);
+        self.digest = has_passed.then_some(report.digest.0);
         self.failure = (!has_passed).then(|| Failed::of(subject, run, None));
         report
     }
@@ -117,21 +130,24 @@ impl JobOutput {
 type PassedRun = (Box<CheckedEngine>, Range<u64>);
 
 /// What the jobs of one round share.
-pub(super) struct Worker<'a> {
-    pub(super) search: &'a Search<'a>,
-    pub(super) is_over: &'a (dyn Fn() -> bool + Sync),
+pub(crate) struct Worker<'a> {
+    pub(crate) search: &'a Search<'a>,
+    pub(crate) is_over: &'a (dyn Fn() -> bool + Sync),
     /// The properties that were violated at a cut and held at the end, so that their state at a cut means nothing.
-    pub(super) false_suspects: &'a [&'static str],
+    pub(crate) false_suspects: &'a [&'static str],
     /// Set in the process of an isolated job, where each branch runs in a fork.
-    pub(super) fork: Option<Fork>,
+    pub(crate) fork: Option<Fork>,
 }
 
 impl Worker<'_> {
     /// Runs a job. Some seeds that pass run again, and count as passed only if they pass again with the same digest.
-    pub(super) fn run_job(&self, job: &Job) -> JobOutput {
+    pub(crate) fn run_job(&self, job: &Job) -> JobOutput {
         let run = |job: &Job| self.run_isolated(job).unwrap_or_else(|| self.run_here(job));
-        let (seed, mut first) = (job.seed(), run(job));
-        if let Some(control) = first.failure.as_ref().and_then(Failed::unrecovered).and_then(|it| self.control(it)) {
+        let seed = job.seed();
+        let mut first = run(job);
+        if let Some(control) =
+            first.failure.as_ref().and_then(Failed::unrecovered).and_then(|settings| self.control(settings))
+        {
             return if let Job::Seed(_) = job { control } else { JobOutput::default() };
         }
         if let Some(Failed::Stuck { text, run, .. }) = &first.failure
@@ -151,7 +167,8 @@ impl Worker<'_> {
         if again.digest.is_some() {
             let text = guarded(|| Ok(self.search.subject.describe_nondeterminism(&self.search.settings_of(seed))));
             let failure = Failed::Nondeterminism { seed, text: text.unwrap_or_else(|why| why) };
-            (again.outcome, again.failure) = (Some(Outcome::Failed), Some(failure));
+            again.outcome = Some(Outcome::Failed);
+            again.failure = Some(failure);
         }
         again
     }
@@ -176,7 +193,7 @@ impl Worker<'_> {
             && !matches!(output.failure, Some(Failed::Stuck { .. }))
     }
 
-    pub(super) fn run_here(&self, job: &Job) -> JobOutput {
+    pub(crate) fn run_here(&self, job: &Job) -> JobOutput {
         let mut output = JobOutput::default();
         let result = guarded(|| match job {
             &Job::Seed(seed) => self.run_seed(seed, &mut output),
@@ -188,8 +205,8 @@ impl Worker<'_> {
             Job::Branches { path, point, rng, events } => self.branch(path, point, rng.clone(), *events, &mut output),
         });
         if let Err(text) = result {
-            (output.outcome, output.failure) =
-                (Some(Outcome::Failed), Some(Failed::Invalid { seed: job.seed(), text }));
+            output.outcome = Some(Outcome::Failed);
+            output.failure = Some(Failed::Invalid { seed: job.seed(), text });
         }
         output
     }
@@ -199,7 +216,7 @@ impl Worker<'_> {
         let Some((mut run, window)) = self.run_counted(&settings, output)? else { return Ok(()) };
         output.runs.push((Path { seed, peers: settings.peers, reseedings: Vec::new() }, take_hits(&mut run), window));
         output.crash_points = take_crash_points(&mut run);
-        output.lone_faults = run.shards[0].director.as_ref().map(|it| it.lone_faults()).unwrap_or_default();
+        output.lone_faults = Director::of(&run).map(Director::lone_faults).unwrap_or_default();
         Ok(())
     }
 
@@ -210,8 +227,8 @@ impl Worker<'_> {
 
     /// Runs share their cached activations only while they watch the same sites, so all of a search's do this.
     fn surveying(&self, mut run: Box<CheckedEngine>) -> Box<CheckedEngine> {
-        if let Some(director) = run.shards[0].director.as_mut().filter(|it| self.search.is_guided && it.has_servers()) {
-            director.survey = Some(Survey::default());
+        if self.search.is_guided && has_servers(&run) {
+            Director::instruct(&mut run, |director| director.survey = Some(Survey::default()));
         }
         run
     }
@@ -219,7 +236,7 @@ impl Worker<'_> {
     fn strike(&self, seed: u64, chosen: &Chosen, events_max: u64, output: &mut JobOutput) -> Result<(), String> {
         let mut run = self.start(&self.search.settings_of(seed))?;
         run.shards[0].event_limit = events_max;
-        run.shards[0].direct(|director, _| director.strike_at(chosen));
+        Director::instruct(&mut run, |director| director.strike_at(chosen));
         let reached = self.advance_branch(&mut run, Instant::MAX, output);
         output.totals.events = run.events();
         let Some(()) = reached else { return Ok(()) };
@@ -257,12 +274,14 @@ impl Worker<'_> {
         let events = run.shards[0].event_limit;
         // The limit is checked by a monitor, which a subject without properties lacks.
         if advance_within(run, until, events.saturating_mul(2), &mut |_| {}, self.is_over).is_none() {
-            output.totals.abandoned += u64::from(!(self.is_over)());
+            if !(self.is_over)() {
+                output.totals.abandoned += 1;
+            }
             return None;
         }
         let report = run.scheduler.ended.filter(|outcome| *outcome == Outcome::Violated).map(|_| run.report());
-        let is_storm = |it: &Violation| it.property == NO_STORM && it.text.starts_with(EVENT_LIMIT);
-        let Some(report) = report.filter(|report| report.violations.iter().any(is_storm)) else { return Some(()) };
+
+        let Some(report) = report.filter(|report| *report.symptom() == Symptom::EventLimit) else { return Some(()) };
         let mut settings = Settings { plan: run.concrete_plan(), ..run.settings.clone() };
         settings.plan.faults.retain(|timed| !matches!(timed.fault, Fault::EventLimit { .. }));
         settings.plan.faults.insert(0, Timed { at: Duration::ZERO, fault: Fault::EventLimit { events } });
@@ -315,7 +334,8 @@ impl Worker<'_> {
             let path = Path { seed, peers: settings.peers, reseedings: vec![reseeding] };
             // Ghosts and schedulers reach so many odd abstract states that these would crowd out the protocol's own
             // rare ones. Such a run still counts for the assertions, but offers no branch points.
-            let (mut hits, has_states) = (take_hits(&mut run), self.search.subject.has_abstract_states());
+            let mut hits = take_hits(&mut run);
+            let has_states = self.search.subject.has_abstract_states();
             let is_assertion = |hit: &Hit| {
                 hit.item
                     .checked_sub(1)
@@ -365,14 +385,16 @@ impl Worker<'_> {
             Ok(reached.map(|()| run))
         };
         let Some(mut trunk) = replay(&mut output.totals)? else { return Ok(()) };
-        let (events_max, budget) = (trunk.events() + branch_events_max(budget), (budget / 2).max(3 * trunk.events()));
+        let events_max = trunk.events() + branch_events_max(budget);
+        let budget = (budget / 2).max(3 * trunk.events());
         let mut goes_on = true;
         while goes_on && output.totals.events < budget && output.totals.branches < BRANCHES_MAX {
             let Some(fork_process) = self.fork else {
                 let snapshot = self.search.subject.clone.and_then(|clone| fork(&trunk, clone));
                 let run = snapshot.map_or_else(|| replay(&mut output.totals), |run| Ok(Some(run)))?;
-                goes_on =
-                    run.and_then(|mut it| self.diverge(&mut it, path, point, events_max, &mut rng, output)).is_some();
+                goes_on = run
+                    .and_then(|mut branch| self.diverge(&mut branch, path, point, events_max, &mut rng, output))
+                    .is_some();
                 continue;
             };
             let earlier_runs = std::mem::take(&mut output.runs);
@@ -400,17 +422,19 @@ impl Worker<'_> {
         output: &mut JobOutput,
     ) -> Option<()> {
         run.shards[0].event_limit = events_max;
-        let (window, trunk_events) = (fault_window(run), run.events());
-        let (duration, has_states) = (window.end - window.start, self.search.subject.has_abstract_states());
+        let window = fault_window(run);
+        let trunk_events = run.events();
+        let duration = window.end - window.start;
+        let has_states = self.search.subject.has_abstract_states();
         let reseeding = Reseeding {
             time: point.time,
             seed: rng.next_u64(),
             focus: Some(point.peer),
             style: match has_states {
-                true if rng.chance(0.15) => Style::Schism,
+                true if rng.chance(odds::SCHISM) => Style::Schism,
                 // Crash points take care of the disks, but nothing else cuts a link at one step of a server.
-                false if has_servers(run) && rng.chance(0.6) => Style::Schism,
-                false if rng.chance(0.3) => Style::Episodes,
+                false if has_servers(run) && rng.chance(odds::SERVER_SCHISM) => Style::Schism,
+                false if rng.chance(odds::EPISODES) => Style::Episodes,
                 _ => Style::Independent,
             },
         };
@@ -424,14 +448,16 @@ impl Worker<'_> {
         };
         let horizon = point.time + log_uniform(rng, shortest, longest);
         self.advance_branch(run, Instant::from_nanos(horizon), output)?;
-        let (hits, faulty_events) = (take_hits(run), run.events());
+        let hits = take_hits(run);
+        let faulty_events = run.events();
         // Checking liveness means running the branch to its end, which is expensive. If there are also invariants to
         // check, spend at most a quarter of the events on it.
-        let is_due = !self.may_cut_short(run) || 4 * output.healing_events <= output.totals.events && rng.chance(0.25);
+        let is_due =
+            !self.may_cut_short(run) || 4 * output.healing_events <= output.totals.events && rng.chance(odds::HEALING);
         let suspect = (!is_due).then(|| self.suspect(run, output)).flatten();
         if is_due || suspect.is_some() {
             run.shards[0].coverage = None;
-            run.shards[0].direct(|director, _| director.heal_by(horizon + 1));
+            Director::instruct(run, |director| director.heal_by(horizon + 1));
             self.advance_branch(run, Instant::MAX, output)?;
             output.healing_events += run.events() - faulty_events;
         }
@@ -451,8 +477,8 @@ impl Worker<'_> {
     }
 }
 
-pub(super) fn reseed(run: &mut CheckedEngine, reseeding: &Reseeding) {
-    run.shards[0].direct(|director, _| {
+pub(crate) fn reseed(run: &mut CheckedEngine, reseeding: &Reseeding) {
+    Director::instruct(run, |director| {
         director.reseed(reseeding.seed, reseeding.time + 1, reseeding.focus);
         director.start_style(reseeding.time + 1, reseeding.style);
     });
@@ -467,20 +493,21 @@ fn fork(run: &CheckedEngine, clone: fn(&Dynamic) -> Dynamic) -> Option<Box<Check
     };
     let mut shard = original.duplicate(clone);
     shard.coverage = original.coverage.as_ref().map(|coverage| Box::new(coverage.fork()));
-    (shard.monitor, shard.catches_panics) = (monitor, true);
+    shard.monitor = monitor;
+    shard.catches_panics = true;
     Some(Box::new(CheckedEngine { settings: run.settings.clone(), shards: vec![shard], scheduler: run.scheduler }))
 }
 
-pub(super) fn has_servers(run: &CheckedEngine) -> bool {
-    run.shards[0].director.as_ref().is_some_and(|director| director.has_servers())
+pub(crate) fn has_servers(run: &CheckedEngine) -> bool {
+    Director::of(run).is_some_and(|director| director.has_servers())
 }
 
 fn fault_window(run: &CheckedEngine) -> Range<u64> {
-    run.shards[0].director.as_ref().and_then(|director| director.fault_window()).unwrap_or_default()
+    Director::of(run).and_then(|director| director.fault_window()).unwrap_or_default()
 }
 
 fn take_crash_points(run: &mut CheckedEngine) -> Option<(u64, Surveyed)> {
-    Some((run.settings.seed, run.shards[0].director.as_mut()?.survey.take()?.finish()))
+    Some((run.settings.seed, Director::instruct(run, |director| director.survey.take())??.finish()))
 }
 
 /// Returns what a run has covered since the last call.

@@ -6,9 +6,9 @@ use std::time::Duration;
 use rumormill_core::plan::Conditions;
 use rumormill_core::{Instant, Outcome};
 
-use super::recoveries::is_input;
 use super::subject::{Purpose, Subject, advance_within, guarded};
-use crate::machine::{CheckedEngine, Control};
+use crate::engine::{CheckedEngine, Control};
+use crate::recoveries::is_input;
 use crate::{Report, Settings};
 
 /// The number of evenly spaced run prefixes to check. Also limits the number of prefixes that end at a request.
@@ -19,7 +19,8 @@ const PREFIXES: u32 = 8;
 pub fn without_faults(settings: &Settings) -> Settings {
     let mut fault_free = settings.clone();
     fault_free.plan.faults.retain(|timed| is_input(&timed.fault));
-    (fault_free.plan.churn, fault_free.plan.network.conditions) = (None, Conditions::default());
+    fault_free.plan.churn = None;
+    fault_free.plan.network.conditions = Conditions::default();
     fault_free
 }
 
@@ -28,7 +29,7 @@ pub fn without_faults(settings: &Settings) -> Settings {
 /// A property that is checked at the end of a run may be a safety or a liveness property. A safety property holds
 /// initially, and once violated it stays violated (Alpern and Schneider, "Defining Liveness", 1985). This function
 /// checks some prefixes of the run, with and without its faults, for evidence that the property is not of that kind.
-pub(super) fn is_liveness_failure(
+pub(crate) fn is_liveness_failure(
     subject: &Subject,
     settings: &Settings,
     report: &Report,
@@ -40,7 +41,8 @@ pub(super) fn is_liveness_failure(
     if subject.declares_liveness(&violation.property) {
         return true;
     }
-    let (start, end) = (Duration::from_nanos(1), report.virtual_time);
+    let start = Duration::from_nanos(1);
+    let end = report.virtual_time;
     let requests = settings.plan.faults.iter().filter(|timed| is_input(&timed.fault) && timed.at < end);
     let mut times: Vec<Duration> = requests.map(|timed| timed.at + start).take(PREFIXES as usize).collect();
     times.extend((1..=PREFIXES).flat_map(|index| [end / PREFIXES * index, end / (PREFIXES << index)]));

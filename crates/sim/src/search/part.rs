@@ -3,29 +3,27 @@
 use std::time::Duration;
 
 use rumormill_check::workload::RECOVERS;
-use rumormill_core::coverage::Probe;
+use rumormill_core::facts::{ExitStatus, Refusal, Symptom};
 use serde::{Deserialize, Serialize};
 
-use super::corpus::{Corpus, Covered};
-use super::evidence::{self, Witnessed};
-use super::{Activity, Finding, Findings, Search, Subject, shrinker};
-use crate::lock_step::wire::{HUNG, STUCK};
-use crate::machine::{CheckedEngine, Control};
-use crate::testing::Summary;
-use crate::{Digest, Report, Settings};
+use super::Subject;
+use super::corpus::Covered;
+use crate::Settings;
+use crate::engine::{CheckedEngine, Control};
+use crate::evidence::{Activity, Witnessed};
 
 /// The maximum number of seeds that a [`Cause`] lists.
 const SEEDS_MAX: usize = 10;
 
-/// The result of [`Search::run_part`]. Its serialized form is not portable between builds.
+/// The result of [`Search::run_part`](super::Search::run_part). Its serialized form is not portable between builds.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Part {
-    pub(super) totals: [u64; 9],
-    pub(super) activity: Activity,
-    pub(super) witnessed: Witnessed,
-    pub(super) covered: Covered,
-    pub(super) failure: Option<Failed>,
-    pub(super) causes: Vec<Cause>,
+    pub(crate) totals: [u64; 9],
+    pub(crate) activity: Activity,
+    pub(crate) witnessed: Witnessed,
+    pub(crate) covered: Covered,
+    pub(crate) failure: Option<Failed>,
+    pub(crate) causes: Vec<Cause>,
 }
 
 impl Part {
@@ -42,7 +40,8 @@ impl Part {
 pub struct Cause {
     /// The violated property, or else the run's outcome, `nondeterminism` or `invalid`.
     pub cause: String,
-    /// The source location of a panic, an exception or an assertion, or else a program's signal or exit code.
+    /// The source location of a panic, an exception or an assertion. Or else the name of a program's assertion, or its
+    ///  signal or exit code.
     #[serde(default)]
     pub location: Option<String>,
     /// The number of failing seeds.
@@ -53,7 +52,7 @@ pub struct Cause {
 
 impl Cause {
     /// Merges this cause into a list that is ordered by first occurrence.
-    pub(super) fn add_to(self, causes: &mut Vec<Self>) {
+    pub(crate) fn add_to(self, causes: &mut Vec<Self>) {
         let Some(same) = causes.iter_mut().find(|known| known.cause == self.cause && known.location == self.location)
         else {
             return causes.push(self);
@@ -66,7 +65,7 @@ impl Cause {
 
 /// A failure before shrinking.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) enum Failed {
+pub(crate) enum Failed {
     Run(Box<FailedRun>),
     Nondeterminism {
         seed: u64,
@@ -86,31 +85,33 @@ pub(super) enum Failed {
 
 /// The settings of a failed run, with a concrete plan.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct FailedRun {
-    cause: String,
+pub(crate) struct FailedRun {
+    pub(crate) cause: String,
     #[serde(default)]
-    location: Option<String>,
-    digest: [u64; 2],
-    branched_at: Option<Duration>,
+    pub(crate) location: Option<String>,
+    pub(crate) digest: [u64; 2],
+    pub(crate) branched_at: Option<Duration>,
     #[serde(with = "crate::settings::StoredSettings")]
-    settings: Settings,
+    pub(crate) settings: Settings,
 }
 
 impl Failed {
-    pub(super) fn of(subject: &Subject, run: &CheckedEngine, branched_at: Option<Duration>) -> Self {
-        let (report, plan) = (run.report(), run.concrete_plan());
-        let (seed, settings) = (run.settings.seed, Settings { plan, ..run.settings.clone() });
-        match report.refusal() {
-            Some(text) if text.contains(STUCK) => {
+    pub(crate) fn of(subject: &Subject, run: &CheckedEngine, branched_at: Option<Duration>) -> Self {
+        let report = run.report();
+        let plan = run.concrete_plan();
+        let seed = run.settings.seed;
+        let settings = Settings { plan, ..run.settings.clone() };
+        match report.refused() {
+            Some(Refusal::Stuck(text)) => {
                 return Self::Stuck { seed, text: text.into(), run: subject.case_of(&settings, &report) };
             }
-            Some(text) => return Self::Invalid { seed, text: text.into() },
+            Some(refusal) => return Self::Invalid { seed, text: refusal.why().into() },
             None => {}
         }
         let cause = report.violations.first().map_or(report.outcome.name(), |violation| &violation.property).into();
         Self::Run(Box::new(FailedRun {
             cause,
-            location: panic_location(&report),
+            location: location_of(report.symptom()),
             digest: report.digest.0,
             branched_at,
             settings,
@@ -118,12 +119,12 @@ impl Failed {
     }
 
     /// Returns the settings of a run in which the service has not recovered.
-    pub(super) fn unrecovered(&self) -> Option<&Settings> {
+    pub(crate) fn unrecovered(&self) -> Option<&Settings> {
         let Self::Run(run) = self else { return None };
         (run.cause == RECOVERS && run.settings.plan.final_reads().is_some()).then_some(&run.settings)
     }
 
-    pub(super) fn cause(&self) -> Cause {
+    pub(crate) fn cause(&self) -> Cause {
         let (cause, seed) = match self {
             Self::Run(run) => (run.cause.as_str(), run.settings.seed),
             Self::Nondeterminism { seed, .. } => ("nondeterminism", *seed),
@@ -134,55 +135,13 @@ impl Failed {
     }
 }
 
-/// Returns the location of the panic that ended a run. A hang has none, because it is interrupted at any line.
-pub(super) fn panic_location(report: &Report) -> Option<String> {
-    Some(failure_text(report)).filter(|text| !text.contains(HUNG)).and_then(crate::panics::location)
-}
-
-pub(super) fn failure_text(report: &Report) -> &str {
-    report.violations.first().map(|violation| &violation.text).or(report.failure.as_ref()).map_or("", String::as_str)
-}
-
-pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() -> bool) -> Findings {
-    let mut parts = parts.into_iter();
-    let (mut summary, mut witnessed) = (Summary::default(), Witnessed::default());
-    let (mut corpus, mut failure, mut causes) = (Corpus::default(), None, Vec::new());
-    while (failure.is_none() || search.tries_all_seeds)
-        && let Some(part) = parts.next()
-    {
-        summary.totals().into_iter().zip(part.totals).for_each(|(sum, count)| *sum += count);
-        summary.activity.add(&part.activity);
-        witnessed.merge(part.witnessed);
-        corpus.absorb(part.covered);
-        part.causes.into_iter().for_each(|cause| cause.add_to(&mut causes));
-        failure = failure.or(part.failure);
+/// See [`Cause::location`].
+fn location_of(symptom: &Symptom) -> Option<String> {
+    match symptom {
+        Symptom::Panic { location, .. } | Symptom::Exit { reported_at: Some(location), .. } => Some(location.clone()),
+        Symptom::Exit { status: ExitStatus::Code(code), .. } => Some(format!("exit code {code}")),
+        Symptom::Exit { status, .. } => status.crash_signal().map(String::from),
+        Symptom::Assertion { name, .. } => Some(name.clone()),
+        _ => None,
     }
-    let all = search.subject.names();
-    let recovers = Some(RECOVERS).filter(|name| witnessed.is_known(name) && !all.contains(name));
-    (summary.properties, summary.vacuous) = all.iter().copied().chain(recovers).partition(|it| witnessed.is_seen(it));
-    // If the protocol has its own properties, the built-in ones do not count as evidence.
-    let names = if search.subject.own.is_empty() { &all } else { &search.subject.own };
-    let has_runs = summary.seeds > 0 || witnessed.stuck.count > 0;
-    let inconclusive = (failure.is_none() && has_runs).then(|| {
-        let mut gaps = evidence::find_gaps(names, &summary, &witnessed).into_iter();
-        witnessed.stuck.gap().or_else(|| gaps.find(|it| !search.allowed.contains(&it.gap)))
-    });
-    summary.message_orders = corpus.values(0);
-    for (item, coverage) in (1..).zip(search.subject.coverage.iter()) {
-        match coverage.probe {
-            Probe::States(_) => summary.states.push((coverage.name, corpus.values(item))),
-            _ => summary.assertions.push((coverage.name, corpus.runs(item))),
-        }
-    }
-    witnessed.assertions.report_to(&mut summary);
-    let finding = failure.and_then(|failure| match failure {
-        Failed::Run(run) => {
-            let community = search.settings_of(run.settings.seed).community;
-            let settings = Settings { threads: 1, community, ..run.settings };
-            shrinker::confirm(search, settings, Digest(run.digest), summary.events, run.branched_at, is_over)
-        }
-        Failed::Nondeterminism { seed, text } => Some(Finding::Nondeterminism { seed, text }),
-        Failed::Invalid { seed, text } | Failed::Stuck { seed, text, .. } => Some(Finding::Invalid { seed, text }),
-    });
-    Findings { summary, finding, causes, inconclusive: inconclusive.flatten(), is_cancelled: search.is_cancelled() }
 }

@@ -48,7 +48,8 @@ impl Guidance {
         }
         // A parameter that differs between seeds may decide whether there is a nemesis.
         let mut first = search.seeds.clone().take(SEEDS_PER_ROUND as usize).map(|seed| search.settings_of(seed));
-        let has_nemesis = |it: &Settings| it.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_)));
+        let has_nemesis =
+            |settings: &Settings| settings.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_)));
         let Some(settings) = first.find(has_nemesis) else { return Ok(Self::None) };
         let subject = &search.subject;
         Ok(if subject.has_abstract_states() {

@@ -6,26 +6,29 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use rumormill_core::Duration;
 
-use super::evidence::Witnessed;
 use super::jobs::{Job, JobOutput, Worker};
 use super::part::Part;
 use super::planner::Planner;
 use super::{Progress, Search};
+use crate::evidence::{Summary, Witnessed};
 use crate::explore::{Step, explore_by};
-use crate::testing::Summary;
 use crate::{SeedResult, catch_panic};
 
 /// Returns a function that is true once the search is cancelled, or `budget` has passed since this call.
-pub(super) fn deadline(search: &Search<'_>, budget: Option<Duration>) -> impl Fn() -> bool + Sync {
+pub(crate) fn deadline(search: &Search<'_>, budget: Option<Duration>) -> impl Fn() -> bool + Sync {
     let began = std::time::Instant::now();
     move || search.is_cancelled() || budget.is_some_and(|budget| began.elapsed() >= budget)
 }
 
-pub(super) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>) -> Part {
+pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>) -> Part {
     let is_over = deadline(search, search.time_budget);
     let mut planner = Planner::new(search, seeds);
-    let (mut summary, mut witnessed, mut causes) = (Summary::default(), Witnessed::default(), Vec::new());
-    let (mut failure, mut may_interleave, mut false_suspects) = (None, true, Vec::new());
+    let mut summary = Summary::default();
+    let mut witnessed = Witnessed::default();
+    let mut causes = Vec::new();
+    let mut failure = None;
+    let mut may_interleave = true;
+    let mut false_suspects = Vec::new();
     while (failure.is_none() || search.tries_all_seeds)
         && !is_over()
         && let Some(jobs) = planner.next_round(summary.seeds)
@@ -62,7 +65,8 @@ fn run_jobs(worker: &Worker<'_>, jobs: &[Job], may_interleave: &mut bool) -> Vec
         if results[index].get().is_some() || (worker.is_over)() {
             return SeedResult::Holds;
         }
-        let (seed, output) = (jobs[index].seed(), worker.run_job(&jobs[index]));
+        let seed = jobs[index].seed();
+        let output = worker.run_job(&jobs[index]);
         let stops = output.failure.is_some() && (is_interleaved || !search.tries_all_seeds);
         if stops && is_interleaved {
             has_failed[index].store(true, Ordering::Relaxed);

@@ -1,6 +1,6 @@
 //! The type-erased protocol under test, and helpers for running it once.
 
-pub(super) mod cargo_test;
+pub(crate) mod cargo_test;
 
 use std::any::Any;
 use std::sync::Arc;
@@ -8,54 +8,54 @@ use std::sync::Arc;
 use rumormill_check::workload::RECOVERS;
 use rumormill_check::{RUNTIME_PROPERTIES, general};
 use rumormill_core::coverage::{Coverage, Probe};
-use rumormill_core::dynamic::{self, Config, Dynamic};
+use rumormill_core::dynamic::{self, Config, Dynamic, Timer};
 use rumormill_core::explanation::Names;
+use rumormill_core::facts::Complaint;
 use rumormill_core::key::Key;
 use rumormill_core::property::{Property, Rule, label, select};
 use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Value};
 
-use super::exhaustive::{Identify, Identity};
 use super::isolation::Isolate;
-use super::{Assessment, Exchange};
-use crate::machine::{self, CheckedEngine, Control};
+use crate::engine::{CheckedEngine, Control};
+use crate::panics::catch;
 use crate::shard::activity::names_of;
 use crate::shard::coverage::CoverageRecorder;
 use crate::shard::coverage::fields::{self, ReadFields};
 use crate::tree::{Tree, tree};
-use crate::{Checks, Report, Settings, Simulate, catch_panic, determinism};
+use crate::{Checks, Report, Settings, Simulate, assembly, determinism};
 
 /// A protocol and the properties to check.
 pub struct Subject {
-    pub(super) type_name: &'static str,
-    configure: Arc<Configure>,
+    pub(crate) type_name: &'static str,
+    pub(crate) configure: Arc<Configure>,
     /// Configures a run that reuses nothing of earlier ones, if those of `configure` do.
     configure_cold: Option<Arc<Configure>>,
-    pub(super) clone: Option<fn(&Dynamic) -> Dynamic>,
+    pub(crate) clone: Option<fn(&Dynamic) -> Dynamic>,
     /// Like `clone`, for states in another process, which only an exhaustive check copies.
-    pub(super) copy: Option<fn(&Dynamic) -> Dynamic>,
-    pub(super) identify: Option<Identify>,
+    pub(crate) copy: Option<fn(&Dynamic) -> Dynamic>,
+    pub(crate) identify: Option<Identify>,
     checks: Checks<Dynamic>,
     /// All checks, including the sampled properties that a normal search run skips.
-    pub(super) audit: Checks<Dynamic>,
+    pub(crate) audit: Checks<Dynamic>,
     /// The protocol's properties that are not checked.
-    pub(super) unchecked: Vec<&'static str>,
+    pub(crate) unchecked: Vec<&'static str>,
     /// The protocol's properties that are checked, without the built-in ones.
-    pub(super) own: Vec<&'static str>,
-    pub(super) coverage: Arc<[Coverage<Dynamic>]>,
-    pub(super) view: StateView,
+    pub(crate) own: Vec<&'static str>,
+    pub(crate) coverage: Arc<[Coverage<Dynamic>]>,
+    pub(crate) view: StateView,
     /// Derives coverage from a state, for a protocol that declares no abstract states.
     read_fields: Option<ReadFields<Dynamic>>,
-    /// The limit on the total [cost](super::shrinker::cost) of shrinking. Explaining may use another half of it.
-    pub(super) shrink_budget: u64,
-    pub(super) cost: fn(&Report) -> u64,
+    /// The limit on the total [cost](super::sizes::cost) of shrinking. Explaining may use another half of it.
+    pub(crate) shrink_budget: u64,
+    pub(crate) cost: fn(&Report) -> u64,
     /// Opens a channel to a child process that can run the whole search itself.
-    pub(super) search_channel: Option<Box<SearchChannel>>,
-    pub(super) interleave: Option<Box<Interleave>>,
-    pub(super) isolate: Option<Arc<Isolate>>,
+    pub(crate) search_channel: Option<Box<SearchChannel>>,
+    pub(crate) interleave: Option<Box<Interleave>>,
+    pub(crate) isolate: Option<Arc<Isolate>>,
     /// Whether explanations omit the timers and TCP control segments that have no visible effect.
-    pub(super) hides_idle_steps: bool,
-    pub(super) has_races: bool,
+    pub(crate) hides_idle_steps: bool,
+    pub(crate) has_races: bool,
     is_coverage_derived: bool,
 }
 
@@ -65,7 +65,7 @@ type SearchChannel = dyn Fn() -> Option<Exchange<'static>> + Send + Sync;
 type Interleave = dyn Fn(usize, &(dyn Fn() -> bool + Sync)) + Send + Sync;
 
 /// Converts a peer's state for display.
-pub(super) type StateView = fn(&dyn Any) -> Option<Tree>;
+pub(crate) type StateView = fn(&dyn Any) -> Option<Tree>;
 
 const SHRINK_BUDGET: u64 = 4_000_000;
 
@@ -104,7 +104,7 @@ impl Subject {
             view: view_of::<P>,
             read_fields: None,
             shrink_budget: SHRINK_BUDGET,
-            cost: super::shrinker::cost,
+            cost: super::sizes::cost,
             search_channel: None,
             interleave: None,
             isolate: None,
@@ -147,7 +147,7 @@ impl Subject {
         Self { configure_cold: Some(Arc::new(move |parameters| configure(parameters).map(Config::new::<P>))), ..self }
     }
 
-    pub(super) fn reuses_work(&self) -> bool {
+    pub(crate) fn reuses_work(&self) -> bool {
         self.configure_cold.is_some()
     }
 
@@ -241,27 +241,10 @@ impl Subject {
         Self { hides_idle_steps: true, ..self }
     }
 
-    /// Serves the protocol to the `rumormill` that started this program, like [`serve`](crate::lock_step::serve). A
-    /// search runs inside this process.
-    ///
-    /// # Errors
-    /// When `rumormill` did not start this program.
-    #[cfg(unix)]
-    pub fn serve(&self) -> Result<(), String> {
-        let served = crate::lock_step::Served {
-            type_name: self.type_name,
-            properties: self.audit.properties.clone(),
-            configure: &*self.configure,
-            clone: self.clone,
-            view: &|state| (self.view)(state.as_any()),
-            subject: Some(self),
-        };
-        served.serve()
-    }
-
     /// Returns a copy that checks the named properties, which are its own or those that apply to every protocol.
-    pub(super) fn checking(&self, names: &[String]) -> Self {
-        let (mut properties, known) = (self.audit.properties.clone(), self.names());
+    pub(crate) fn checking(&self, names: &[String]) -> Self {
+        let mut properties = self.audit.properties.clone();
+        let known = self.names();
         properties.extend(general().into_iter().filter(|property| !known.contains(&property.name)));
         properties.retain(|property| names.iter().any(|name| name == property.name));
         let (own, unchecked) =
@@ -309,16 +292,17 @@ impl Subject {
         test_line(self.type_name, file)
     }
 
-    pub(super) fn reads_trace(&self, name: &str) -> bool {
+    pub(crate) fn reads_trace(&self, name: &str) -> bool {
         self.audit.properties.iter().any(|property| property.name == name && matches!(property.rule, Rule::Trace(_)))
     }
 
-    pub(super) fn declares_liveness(&self, name: &str) -> bool {
+    pub(crate) fn declares_liveness(&self, name: &str) -> bool {
         let mut named = self.audit.properties.iter().filter(|property| property.name == name);
-        name == RECOVERS || named.any(|property| matches!(&property.rule, Rule::Trace(it) if it().is_liveness()))
+        name == RECOVERS
+            || named.any(|property| matches!(&property.rule, Rule::Trace(new_monitor) if new_monitor().is_liveness()))
     }
 
-    pub(super) fn has_abstract_states(&self) -> bool {
+    pub(crate) fn has_abstract_states(&self) -> bool {
         !self.is_coverage_derived && self.coverage.iter().any(|item| matches!(item.probe, Probe::States(_)))
     }
 
@@ -327,12 +311,12 @@ impl Subject {
     }
 
     /// Whether any checked property is a state invariant, as opposed to a liveness or trace property.
-    pub(super) fn has_invariants(&self) -> bool {
+    pub(crate) fn has_invariants(&self) -> bool {
         self.checks.properties.iter().any(|property| !matches!(property.rule, Rule::Eventually(_) | Rule::Trace(_)))
     }
 
     /// Returns whether a run reached its time limit or violated a property that is known to be about liveness.
-    pub(super) fn lacks_liveness(&self, report: &Report) -> bool {
+    pub(crate) fn lacks_liveness(&self, report: &Report) -> bool {
         let mut eventual = self.audit.properties.iter().filter(|property| matches!(property.rule, Rule::Eventually(_)));
         report.outcome == Outcome::TimeLimit
             || report.violations.iter().any(|violation| self.declares_liveness(&violation.property))
@@ -340,7 +324,7 @@ impl Subject {
     }
 
     /// Completes and validates the settings of a run, and builds its configuration.
-    pub(super) fn configured(&self, settings: &Settings) -> Result<(Settings, Config), String> {
+    pub(crate) fn configured(&self, settings: &Settings) -> Result<(Settings, Config), String> {
         self.configured_with(&*self.configure, settings)
     }
 
@@ -359,7 +343,7 @@ impl Subject {
     }
 
     /// Creates a run that reuses nothing of earlier ones.
-    pub(super) fn start_cold(&self, settings: &Settings, purpose: Purpose) -> Result<Box<CheckedEngine>, String> {
+    pub(crate) fn start_cold(&self, settings: &Settings, purpose: Purpose) -> Result<Box<CheckedEngine>, String> {
         self.start_with(self.configure_cold.as_deref().unwrap_or(&*self.configure), settings, purpose)
     }
 
@@ -371,7 +355,7 @@ impl Subject {
     ) -> Result<Box<CheckedEngine>, String> {
         let (settings, config) = self.configured_with(configure, settings)?;
         let checks = if matches!(purpose, Purpose::Audit | Purpose::Record) { &self.audit } else { &self.checks };
-        let mut engine = machine::checked(config, settings, checks, purpose == Purpose::Record);
+        let mut engine = assembly::checked(config, settings, checks, purpose == Purpose::Record);
         let shard = &mut engine.shards[0];
         if purpose == Purpose::Search {
             shard.coverage = Some(Box::new(CoverageRecorder::new(
@@ -389,46 +373,11 @@ impl Subject {
     #[doc(hidden)]
     #[must_use]
     pub fn case_of(&self, settings: &Settings, report: &Report) -> String {
-        super::Case::json(self, settings, report, super::part::failure_text(report))
-    }
-
-    /// Runs these settings once.
-    ///
-    /// # Errors
-    /// When the run fails or cannot start. The text includes an explanation.
-    pub fn run(&self, settings: &Settings) -> Result<Report, String> {
-        self.run_or(settings, String::new).map(|(report, _)| report)
-    }
-
-    /// Like [`Subject::run`], and also judges the run's evidence.
-    #[doc(hidden)]
-    pub fn run_and_assess(&self, settings: &Settings) -> Result<(Report, Assessment), String> {
-        self.run_or(settings, String::new)
-    }
-
-    /// Like [`Subject::run_and_assess`], but calls `on_failure` if the run fails, and appends its text.
-    pub(super) fn run_or(
-        &self,
-        settings: &Settings,
-        on_failure: impl FnOnce() -> String,
-    ) -> Result<(Report, Assessment), String> {
-        guarded(|| {
-            let mut run = self.start_cold(settings, Purpose::Audit)?;
-            run.shards[0].activity = Some(Box::default());
-            advance(&mut run, Instant::MAX, &mut |_| {}, &|| false);
-            let report = run.report();
-            if let Some(why) = report.refusal() {
-                return Err(why.into());
-            } else if report.outcome == Outcome::Completed {
-                return Ok((report, Assessment::of(&*run)));
-            }
-            let (reason, lines) = (reason(&run), self.story(settings, &|| false).lines());
-            Err(format!("{reason}\n{}{}", lines.join("\n"), on_failure()))
-        })
+        super::Case::json(self, settings, report, report.failure_text())
     }
 
     /// Makes a new run check only one property. Unless `record` is set, only the events that it reads are built.
-    pub(super) fn check_only(&self, run: &mut CheckedEngine, name: &str, record: bool) {
+    pub(crate) fn check_only(&self, run: &mut CheckedEngine, name: &str, record: bool) {
         let mut checks = self.audit.with_recovery_of(&run.settings.plan);
         checks.properties.retain(|property| property.name == name);
         run.install_monitors(&checks);
@@ -438,7 +387,7 @@ impl Subject {
     }
 
     /// Reruns these settings and describes where the runs diverge.
-    pub(super) fn describe_nondeterminism(&self, settings: &Settings) -> String {
+    pub(crate) fn describe_nondeterminism(&self, settings: &Settings) -> String {
         determinism::describe(&|| {
             let mut run = self.start_cold(settings, Purpose::Record).ok()?;
             Some(Box::new(move |until, events| run.advance(until, &mut |event| events.push(event.clone())).is_some()))
@@ -464,7 +413,7 @@ pub(crate) fn advance(
 }
 
 /// Like [`advance`], but also stops and returns `None` soon after the run exceeds `events_max` events.
-pub(super) fn advance_within(
+pub(crate) fn advance_within(
     run: &mut CheckedEngine,
     until: Instant,
     events_max: u64,
@@ -473,7 +422,8 @@ pub(super) fn advance_within(
 ) -> Option<()> {
     let mut slice = Duration::from_millis(10);
     loop {
-        let (next, events) = (until.min(run.now() + slice), run.events());
+        let next = until.min(run.now() + slice);
+        let events = run.events();
         run.advance_unless(next, sink, is_interrupted)?;
         if run.scheduler.ended.is_some() || next == until {
             return Some(());
@@ -486,12 +436,12 @@ pub(super) fn advance_within(
 }
 
 /// Delays a cancellation by about 10,000 events, so that a short run still finishes.
-pub(super) fn with_grace(is_cancelled: &dyn Fn() -> bool) -> impl Fn() -> bool {
+pub(crate) fn with_grace(is_cancelled: &dyn Fn() -> bool) -> impl Fn() -> bool {
     delayed(is_cancelled, GRACE_POLLS)
 }
 
 /// The same for a run that has been simulated before. Hosts repeat it from their cache, so a longer one can finish.
-pub(super) fn with_grace_to_repeat<'a>(
+pub(crate) fn with_grace_to_repeat<'a>(
     subject: &Subject,
     is_cancelled: &'a dyn Fn() -> bool,
 ) -> impl Fn() -> bool + use<'a> {
@@ -508,14 +458,18 @@ fn delayed(is_cancelled: &dyn Fn() -> bool, polls_max: u32) -> impl Fn() -> bool
 
 /// Turns a panic outside of the handlers and properties, such as in a codec, into an error.
 pub(crate) fn guarded<T>(run: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
-    catch_panic(run).unwrap_or_else(|why| Err(format!("the run {why}")))
+    catch(run).map_err(|complaint| match complaint {
+        Complaint::Refused(refusal) => refusal.why().into(),
+        failure => format!("the run {failure}"),
+    })?
 }
 
 /// Describes each violation of a run.
-pub(super) fn violations(report: &Report, names: &Names) -> String {
+pub(crate) fn violations(report: &Report, names: &Names) -> String {
     let lines = report.violations.iter().map(|violation| {
         let peer = if violation.peer == 0 { String::new() } else { format!(" on {}", names.of(violation.peer)) };
-        let (property, text) = (label(&violation.property), names.in_violation(&violation.text));
+        let property = label(&violation.property);
+        let text = names.in_violation(&violation.text);
         format!("property {property} was violated at {:?}{peer}: {text}", report.virtual_time)
     });
     lines.collect::<Vec<_>>().join("\n")
@@ -536,3 +490,26 @@ pub(crate) fn reason(run: &CheckedEngine) -> String {
         outcome => format!("{outcome} at {time:?}: {}", report.failure.as_deref().unwrap_or("no reason was given")),
     }
 }
+
+/// What an exhaustive check knows of a peer's state.
+#[doc(hidden)]
+#[derive(Default)]
+pub struct Identity {
+    /// Bytes that are equal only for equal states.
+    pub key: Vec<u8>,
+    /// See [`Key::incomplete`](rumormill_core::key::Key::incomplete).
+    pub incomplete: Option<&'static str>,
+    /// For a state in another process, whether its last handler drew random numbers, and whether it read the clock.
+    pub inputs: Option<(bool, bool)>,
+    /// The random choices of that handler, if they are known: the number of alternatives, and the chosen one.
+    pub draws: Option<Vec<(u64, u64)>>,
+    /// Tells whether a timer is still pending, if the protocol can cancel timers.
+    pub is_pending: Option<Box<TimerFilter>>,
+}
+
+pub(crate) type Identify = fn(&Dynamic) -> Result<Identity, String>;
+
+/// Sends a line to the other process and returns the next line from it, or `None` if there is none.
+pub type Exchange<'a> = Box<dyn FnMut(String) -> Option<String> + Send + 'a>;
+
+type TimerFilter = dyn Fn(&Timer) -> bool;

@@ -80,7 +80,7 @@ impl Validators<'_> {
                 Fault::Clients(_)
                     if (self.operation)().is_some_and(|text| !text.is_some_and(|text| (self.is_request)(&text))) =>
                 {
-                    let why = "clients need Launch::operation, and Launch::request to parse its text".into();
+                    let why = super::NO_OPERATIONS.into();
                     return Err(SettingsError::Value { field, why });
                 }
                 Fault::When { faults, .. } => {

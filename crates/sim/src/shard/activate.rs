@@ -7,11 +7,10 @@ use rumormill_core::{Activation, Context, Instant, PeerId, Wire};
 use super::buffer::{Effect, EffectBuffer, ShardHost};
 use super::observer::Hook;
 use super::{CauseOf, Shard};
-use crate::catch_panic;
 use crate::digest::Entry;
-use crate::event::{Event, Hold, Input, Layout};
+use crate::event::{Event, Hold, Input, Layout, Simulable};
 use crate::limits::WRITE_BEHIND_LAG;
-use crate::machine::Simulable;
+use crate::panics::catch;
 use crate::peers::disk::Held;
 use crate::peers::{HELD, SKEWED, STOPPING, clock};
 use crate::recording::{Kinds, Recording};
@@ -85,9 +84,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             let handle = || run(&mut cell.state, &mut Context::new(parts, &mut buffer));
             if !self.catches_panics {
                 handle();
-            } else if let Err(why) = catch_panic(handle) {
+            } else if let Err(complaint) = catch(handle) {
                 self.record_fault_points(&trigger);
-                return self.panicked(&trigger, why);
+                return self.panicked(&trigger, complaint);
             }
             buffer.wrote
         } else {

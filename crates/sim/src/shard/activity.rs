@@ -5,18 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use rumormill_check::workload::success_of;
 use rumormill_core::coverage::hash;
 use rumormill_core::explanation::Names;
+use rumormill_core::facts::{ClientCall, HostCommand, OnFailure};
 use rumormill_core::plan::Fault;
 use rumormill_core::trace::{COMMAND_SUCCEEDED, COMPLETED, LABEL, OMITTED, PROGRAM};
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 
 use super::Shard;
-use super::buffer::Observed;
 use crate::calls::{self, kind_of};
 use crate::digest::Entry;
-use crate::event::{Input, Layout};
-use crate::machine::Simulable;
+use crate::event::{Input, Layout, Observed, Simulable};
+use crate::evidence::{Activity, Handlers, Runs};
 use crate::peers::UP;
-use crate::search::{Activity, Handlers, Runs};
 
 #[derive(Default)]
 pub(crate) struct ActivityRecorder {
@@ -79,12 +78,13 @@ impl ActivityRecorder {
 
     /// Counts a request as a client call if it has an `id` or its text begins with `#ID`.
     pub(super) fn requested(&mut self, id: Option<u64>, text: &str) {
-        let named = calls::split(text);
         let call = match id {
-            Some(id) => Some((id, named.map_or(text, |(_, operation)| operation))),
-            None => named.filter(|(id, _)| !self.calls.in_flight.contains_key(&(0, *id))),
+            Some(id) => Some(ClientCall { id, operation: calls::operation_of(text) }),
+            None => ClientCall::parse(text).filter(|call| !self.calls.in_flight.contains_key(&(0, call.id))),
         };
-        call.into_iter().for_each(|(id, operation)| self.calls.invoke((0, id), operation, self.has_restarted));
+        if let Some(ClientCall { id, operation }) = call {
+            self.calls.invoke((0, id), operation, self.has_restarted);
+        }
     }
 
     /// Records a fault or a recovery, which earlier successes do not follow.
@@ -127,11 +127,15 @@ pub(crate) fn activity_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>], ha
         let mut part = Activity { handlers: recorder.handlers, ..table.activity.clone() };
         part.omitted.clone_from(&recorder.omitted);
         for scheduled in shard.timeline.iter().filter(|_| shard.shared.file_system.is_some()) {
-            let Some(text) = calls::command_in(&scheduled.fault) else { continue };
+            let Some(command) = HostCommand::of(&scheduled.fault) else { continue };
             let names = names_of(shards);
             for peer in (1..=shard.shared.peers).filter(|peer| scheduled.names(*peer)) {
-                let has_succeeded = recorder.commands.contains(&(peer, hash(&text)));
-                part.commands.insert(format!("at {}, {text}", names.of(peer)), has_succeeded.into());
+                let has_succeeded = recorder.commands.contains(&(peer, hash(command.request)));
+                let label = format!("at {}, {}", names.of(peer), command.request);
+                if command.on_failure == OnFailure::Ignore {
+                    part.optional_commands.insert(label.clone());
+                }
+                part.commands.insert(label, has_succeeded.into());
             }
         }
         // Every shard sees every call.

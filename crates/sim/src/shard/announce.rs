@@ -8,8 +8,7 @@ use std::collections::BTreeSet;
 use rumormill_core::{Announced, Announcement, Instant, PeerId};
 
 use super::Shard;
-use crate::event::{Hold, Input, Layout};
-use crate::machine::Simulable;
+use crate::event::{Hold, Input, Layout, Simulable};
 use crate::peers::{BACKLOGGED, CRASHED, INTERCEPTED, SKEWED, UP};
 
 /// The maximum number of activations in one batch.

@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use rumormill_core::assertions::ASSERTION;
+use rumormill_core::facts::Site;
 use rumormill_core::plan::{SiteSet, Situation, Strike};
 use rumormill_core::trace::{
     CLIENT, COMMAND_STARTED, COMMAND_SUCCEEDED, COMPLETED, GAVE_UP, Kind, LABEL, OMITTED, POSITION, PROGRAM, RANGES,
@@ -12,6 +13,7 @@ use rumormill_core::trace::{
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 use rumormill_core::{Effects, Host, Observation, PeerId, Protocol, Signature};
 
+use crate::event::Observed;
 use crate::peers::Sparse;
 use crate::peers::disk::{Disk, Write};
 use crate::peers::keys::Keys;
@@ -48,18 +50,6 @@ pub(crate) enum Effect<P: Protocol> {
         other: u32,
         session: u32,
     },
-}
-
-/// An observation for the trace.
-#[derive(Clone)]
-pub(crate) struct Observed {
-    pub(crate) kind: Kind,
-    pub(crate) name: String,
-    pub(crate) text: String,
-    /// The value of a measurement, or the number of peers in a `Related` event.
-    pub(crate) value: u64,
-    /// A community that the peer joined.
-    pub(crate) community: &'static str,
 }
 
 impl<P: Protocol> Clone for Effect<P> {
@@ -218,7 +208,7 @@ pub(crate) struct ShardHost<'a, W> {
     pub(crate) peers: u32,
     pub(crate) fault_point: &'a dyn Fn(&str) -> bool,
     pub(crate) watched_sites: &'a dyn Fn() -> SiteSet,
-    pub(crate) visit_site: &'a dyn Fn(&str) -> Option<Strike>,
+    pub(crate) visit_site: &'a dyn Fn(&Site) -> Option<Strike>,
     pub(crate) clock_steps: &'a dyn Fn() -> i64,
     pub(crate) command: &'a dyn Fn() -> Option<Vec<String>>,
     /// Whether the handler has read its disk.
@@ -278,7 +268,7 @@ impl<W> Host for ShardHost<'_, W> {
         (self.watched_sites)()
     }
 
-    fn visit_site(&self, site: &str) -> Option<Strike> {
+    fn visit_site(&self, site: &Site) -> Option<Strike> {
         (self.visit_site)(site)
     }
 

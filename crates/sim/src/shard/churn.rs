@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use rumormill_core::Rng;
 use rumormill_core::plan::{Churn, DiskFate};
 use rumormill_core::rng::mix;
-use rumormill_core::{Rng, time::nanos};
+use rumormill_core::time::nanos;
 
 use super::{CauseOf, Shard};
-use crate::event::{Event, Input, Layout};
-use crate::machine::Simulable;
+use crate::event::{Event, Input, Layout, Simulable};
 use crate::peers::{AWAY, UP};
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {

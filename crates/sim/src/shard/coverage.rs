@@ -11,10 +11,9 @@ use rumormill_core::{Instant, Protocol, Seat, Wire};
 
 use super::Shard;
 use super::buffer::Effect;
-use crate::catch_panic;
-use crate::event::Layout;
-use crate::machine::Simulable;
+use crate::event::{Layout, Simulable};
 use crate::monitor::Cells;
+use crate::panics::catch;
 use crate::peers::Sparse;
 use fields::{FieldChanges, ReadFields};
 
@@ -105,15 +104,15 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let peer = Peer { seat, is_up: true, state: &self.cells[index].state, config: &*self.config, time };
         let cells = Cells(&self.cells);
         let world = World::new(time, self.shared.seed, &*self.config, &cells);
-        let evaluated = catch_panic(|| {
+        let evaluated = catch(|| {
             for (item, coverage) in items.iter().enumerate().filter(|(_, item)| is_due(item)) {
                 if let Probe::Sometimes(abstraction) | Probe::States(abstraction) = &coverage.probe {
                     abstraction(&peer, &world, &mut |value| record(item + 1, value));
                 }
             }
         });
-        if let Err(why) = evaluated {
-            self.failure.get_or_insert(format!("a function of Launch::coverage {why}"));
+        if let Err(complaint) = evaluated {
+            self.failure.get_or_insert(complaint.blaming("a function of Launch::coverage"));
         }
     }
 }

@@ -11,13 +11,12 @@ use rumormill_core::{Rng, Wire};
 use super::activity::is_disturbance;
 use super::buffer::Effect;
 use super::{CauseOf, Shard, Shared};
-use crate::director::{Director, InFlight, Kinds, RunView, Signal};
-use crate::event::{Event, Input, Layout};
+use crate::event::{Event, Input, Layout, Simulable};
 use crate::faults::ScheduledFault;
-use crate::machine::Simulable;
 use crate::network::{Fate, Loss, Packet};
 use crate::peers::{AWAY, STOPPING, UP};
-use crate::search::recoveries::active_faults;
+use crate::recoveries::active_faults;
+use crate::steering::{InFlight, Kinds, RunView, Signal, Steering};
 
 /// How often the final reads look whether a peer has stopped, or is back from churn.
 const POLL: u64 = 100_000_000;
@@ -110,28 +109,31 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     }
 
     /// Calls the director, if there is one, then schedules its new faults and its next wake-up.
-    pub(crate) fn direct(&mut self, call: impl FnOnce(&mut Director, &Self)) {
+    pub(crate) fn direct(&mut self, call: impl FnOnce(&mut dyn Steering, &Self)) {
         let Some(mut director) = self.director.take() else { return };
-        call(&mut director, self);
-        for (id, text) in director.calls.drain(..) {
+        call(&mut *director, self);
+        let decisions = director.take_decisions();
+        for (id, text) in decisions.calls {
             self.activity.iter_mut().for_each(|activity| activity.requested(Some(id), &text));
         }
-        for (at, fault) in director.decided.drain(..) {
+        for (at, fault) in decisions.faults {
+            debug_assert!(!fault.is_adaptive(), "a director adds only concrete entries, which replay without it");
             self.add_fault(Arc::new(ScheduledFault::new(at, fault, self.shared.seed, self.shared.peers)));
         }
-        for (at, fault) in director.finals.drain(..) {
+        for (at, fault) in decisions.finals {
+            debug_assert!(!fault.is_adaptive(), "final reads are concrete entries too");
             let scheduled = ScheduledFault::new(at, fault, self.shared.seed, self.shared.peers);
             self.add_fault(Arc::new(scheduled.of_final_reads()));
         }
-        if let Some(until) = director.shared_until() {
+        if let Some(until) = decisions.shared_until {
             self.network.start.until = until;
         }
-        director.take_ghost_commands().for_each(|command| self.apply_ghost_command(command));
-        if let Some(due) = director.due().filter(|due| self.director_due.is_none_or(|known| *due < known)) {
+        decisions.ghosts.into_iter().for_each(|command| self.apply_ghost_command(command));
+        if let Some(due) = decisions.due.filter(|due| self.director_due.is_none_or(|known| *due < known)) {
             self.director_due = Some(due);
             self.calendar.push(due, Event::planned(0, CauseOf::<P, F>::default(), Input::Direct));
         }
-        self.failure = self.failure.take().or(director.failure.take());
+        self.failure = self.failure.take().or(decisions.failure);
         self.director = Some(director);
     }
 

@@ -3,8 +3,10 @@
 use std::borrow::Cow;
 
 use rumormill_core::assertions::ASSERTION;
+use rumormill_core::facts::Complaint;
+use rumormill_core::time::nanos;
 use rumormill_core::trace::Kind;
-use rumormill_core::{Measure, PeerId, Wire, time::nanos};
+use rumormill_core::{Measure, PeerId, Wire};
 
 use super::activate::Trigger;
 use super::buffer::Effect;
@@ -12,8 +14,7 @@ use super::guards::SHORT_TIMER;
 use super::observer::Hook;
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
-use crate::event::{Event, Hold, Input, Layout};
-use crate::machine::Simulable;
+use crate::event::{Event, Hold, Input, Layout, Simulable};
 use crate::network::{Fate, Loss, Packet};
 use crate::peers::targets::TargetState;
 use crate::peers::{DONE, FINISHED, SKEWED, UP};
@@ -131,7 +132,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             Err(rumormill_core::WireError::NoCodec) => return message,
             Err(error) => error.to_string(),
         };
-        self.failure.get_or_insert(format!("{} does not survive its codec: {wrong}", text_of(&message)));
+        self.failure
+            .get_or_insert(Complaint::failure(format!("{} does not survive its codec: {wrong}", text_of(&message))));
         message
     }
 

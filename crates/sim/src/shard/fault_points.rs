@@ -8,25 +8,50 @@
 use std::cell::RefCell;
 use std::sync::Arc;
 
+use rumormill_core::facts::{Author, Site};
 use rumormill_core::plan::{Fault, SiteSet, Strike};
 use rumormill_core::trace::Kind;
 
 use super::activate::Trigger;
-use super::buffer::{Effect, Observed};
+use super::buffer::Effect;
 use super::observer::Hook;
 use super::{CauseOf, Shard};
-use crate::director::{Aimed, Director, one};
-use crate::event::Layout;
+use crate::event::{Layout, Observed, Simulable};
 use crate::faults::ScheduledFault;
-use crate::machine::Simulable;
 use crate::recording::Recording;
+use crate::steering::{Aimed, Steering, one};
 
 #[derive(Clone, Default)]
 pub(crate) struct FaultPoints {
-    /// The faults that have not fired, with their timeline indices, in time order.
-    armed: Vec<(u32, Arc<ScheduledFault>)>,
+    /// The faults that have not fired, in time order.
+    armed: Vec<Armed>,
     /// The points that have fired in the current activation, and the sites that it has visited.
-    visits: RefCell<Vec<(String, Verdict)>>,
+    visits: RefCell<Vec<(Point, Verdict)>>,
+}
+
+/// A fault that waits for a visit.
+#[derive(Clone)]
+struct Armed {
+    /// Its index in the timeline.
+    place: u32,
+    scheduled: Arc<ScheduledFault>,
+    strike: Option<(Site, Strike)>,
+}
+
+/// What a handler visits.
+#[derive(Clone)]
+enum Point {
+    Named(String),
+    Site(Site),
+}
+
+impl Point {
+    fn name(&self) -> &str {
+        match self {
+            Self::Named(name) => name,
+            Self::Site(site) => site.name(),
+        }
+    }
 }
 
 /// What happens at a visit.
@@ -42,59 +67,63 @@ enum Verdict {
 
 impl FaultPoints {
     pub(crate) fn arm(&mut self, place: u32, scheduled: &Arc<ScheduledFault>) {
-        let position = self.armed.partition_point(|(_, other)| other.at <= scheduled.at);
-        self.armed.insert(position, (place, Arc::clone(scheduled)));
+        let position = self.armed.partition_point(|other| other.scheduled.at <= scheduled.at);
+        let strike = match &scheduled.fault {
+            Fault::Strike { site, strike, .. } => Site::parse(site).map(|site| (site, *strike)),
+            _ => None,
+        };
+        self.armed.insert(position, Armed { place, scheduled: Arc::clone(scheduled), strike });
     }
 
     pub(super) fn is_idle(&self) -> bool {
         self.armed.is_empty()
     }
 
-    fn armed_for(&self, time: u64, peer: u32) -> impl Iterator<Item = (u32, &Fault)> {
-        let due = self.armed.iter().take_while(move |(_, scheduled)| scheduled.at <= time);
-        due.filter(move |(_, scheduled)| scheduled.names(peer)).map(|(place, scheduled)| (*place, &scheduled.fault))
+    fn armed_for(&self, time: u64, peer: u32) -> impl Iterator<Item = &Armed> {
+        let due = self.armed.iter().take_while(move |armed| armed.scheduled.at <= time);
+        due.filter(move |armed| armed.scheduled.names(peer))
     }
 
     fn has_visited(&self, name: &str) -> bool {
-        self.visits.borrow().iter().any(|(visited, _)| visited == name)
+        self.visits.borrow().iter().any(|(visited, _)| visited.name() == name)
     }
 
     /// Returns whether the point that a handler has reached fires.
-    pub(super) fn reach(&self, time: u64, peer: u32, point: &str, director: Option<&Director>) -> bool {
+    pub(super) fn reach(&self, time: u64, peer: u32, point: &str, director: Option<&dyn Steering>) -> bool {
         let is_its = |fault: &Fault| matches!(fault, Fault::FaultPoint { name, .. } if name == point);
-        let verdict = match self.armed_for(time, peer).find(|(_, fault)| is_its(fault)) {
+        let verdict = match self.armed_for(time, peer).find(|armed| is_its(&armed.scheduled.fault)) {
             _ if self.has_visited(point) => return false,
-            Some((place, _)) => Verdict::Armed(place),
+            Some(armed) => Verdict::Armed(armed.place),
             None if director.is_some_and(|director| director.fires(time, peer, point)) => Verdict::Fired,
             None => return false,
         };
-        self.visits.borrow_mut().push((point.into(), verdict));
+        self.visits.borrow_mut().push((Point::Named(point.into()), verdict));
         true
     }
 
-    fn armed_strikes(&self, time: u64, peer: u32) -> impl Iterator<Item = (u32, &str, Strike)> {
-        self.armed_for(time, peer).filter_map(|(place, fault)| match fault {
-            Fault::Strike { site, strike, .. } => Some((place, &**site, *strike)),
-            _ => None,
+    fn armed_strikes(&self, time: u64, peer: u32) -> impl Iterator<Item = (u32, &Site, Strike)> {
+        self.armed_for(time, peer).filter_map(|armed| {
+            let (site, strike) = armed.strike.as_ref()?;
+            Some((armed.place, site, *strike))
         })
     }
 
-    pub(super) fn watched(&self, time: u64, peer: u32, director: Option<&Director>) -> SiteSet {
+    pub(super) fn watched(&self, time: u64, peer: u32, director: Option<&dyn Steering>) -> SiteSet {
         let aimed = director.map(|director| director.watched_sites(time, peer)).unwrap_or_default();
         self.armed_strikes(time, peer).map(|(_, site, _)| SiteSet::around(site)).fold(aimed, SiteSet::union)
     }
 
     /// Returns what strikes a host at the site to which it has come.
-    pub(super) fn visit(&self, time: u64, peer: u32, site: &str, director: Option<&Director>) -> Option<Strike> {
+    pub(super) fn visit(&self, time: u64, peer: u32, site: &Site, director: Option<&dyn Steering>) -> Option<Strike> {
         let (verdict, strike) = match self.armed_strikes(time, peer).find(|(_, armed, _)| *armed == site) {
-            _ if self.has_visited(site) => return None,
+            _ if self.has_visited(site.name()) => return None,
             Some((place, _, strike)) => (Verdict::Armed(place), Some(strike)),
             None => match director?.aim_at(time, peer, site) {
                 Some(aimed) => (Verdict::Aimed(aimed), Some(aimed.strike)),
                 None => (Verdict::Nothing, None),
             },
         };
-        self.visits.borrow_mut().push((site.into(), verdict));
+        self.visits.borrow_mut().push((Point::Site(site.clone()), verdict));
         strike
     }
 }
@@ -113,10 +142,11 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     fn record_fired(&mut self, time: u64, index: usize) {
         let peer = self.first + index as u32;
         let mut notes = 0;
-        for (name, verdict) in self.fault_points.visits.take() {
-            if !matches!(verdict, Verdict::Fired) {
+        for (point, verdict) in self.fault_points.visits.take() {
+            let name = point.name();
+            if let Point::Site(site) = &point {
                 let aimed = if let Verdict::Aimed(aimed) = verdict { Some(aimed) } else { None };
-                self.direct(|director, _| director.visited(time, peer, &name, aimed));
+                self.direct(|director, _| director.visited(time, peer, site, aimed));
             }
             let mut add = |at, fault| {
                 self.add_fault(Arc::new(ScheduledFault::new(at, fault, self.shared.seed, self.shared.peers)));
@@ -125,9 +155,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             let place = match verdict {
                 Verdict::Nothing => continue,
                 Verdict::Armed(place) => place,
-                Verdict::Fired => add(time, Fault::FaultPoint { peers: one(peer), name: name.clone() }),
+                Verdict::Fired => add(time, Fault::FaultPoint { peers: one(peer), name: name.into() }),
                 Verdict::Aimed(Aimed { strike, armed_at, .. }) => {
-                    add(armed_at, Fault::Strike { peers: one(peer), site: name.clone(), strike })
+                    add(armed_at, Fault::Strike { peers: one(peer), site: name.into(), strike })
                 }
             };
             if F::Recorder::ON {
@@ -135,11 +165,17 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                     Fault::Strike { strike, .. } => format!("{strike} {name}"),
                     _ => format!("the fault point {name:?} fires"),
                 };
-                let note = Observed { kind: Kind::Note, name: String::new(), text, value: 0, community: "" };
+                let note = Observed {
+                    kind: Kind::Note,
+                    name: String::new(),
+                    text,
+                    value: Author::Fault as u64,
+                    community: "",
+                };
                 self.effects.insert(notes, Effect::Observe(Box::new(note)));
                 notes += 1;
             }
-            self.fault_points.armed.retain(|(other, _)| *other != place);
+            self.fault_points.armed.retain(|armed| armed.place != place);
             let cause = self.record_fault(time, place as usize);
             self.notify(&Trigger { time, index, cause }, Hook::Fired(place as usize));
         }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use rumormill_core::facts::Complaint;
 use rumormill_core::plan::{DiskFate, Fault};
 use rumormill_core::time::nanos;
 use rumormill_core::trace::Kind;
@@ -13,9 +14,8 @@ use super::director_hooks::Disturbance;
 use super::observer::Hook;
 use super::{CauseOf, Shard};
 use crate::digest::{Entry, hash_bytes};
-use crate::event::{Event, Input, Layout};
+use crate::event::{Event, Input, Layout, Simulable};
 use crate::faults::ScheduledFault;
-use crate::machine::Simulable;
 use crate::peers::clock::Clock;
 use crate::peers::{BACKLOGGED, CRASHED, INTERCEPTED, RESTARTS, SKEWED, STOPPING, UP, WIPES};
 use crate::recording::Recording;
@@ -105,7 +105,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         match P::reconfigure(&self.config, &self.parameters) {
             Ok(config) => self.config = Arc::new(config),
             // The plan was validated, so this fails only if the protocol's validation is inconsistent.
-            Err(error) => _ = self.failure.get_or_insert(error.to_string()),
+            Err(error) => _ = self.failure.get_or_insert(Complaint::failure(error.to_string())),
         }
     }
 

@@ -7,10 +7,9 @@ use rumormill_core::plan::{Fault, Intercept};
 use rumormill_core::time::nanos;
 
 use super::Shard;
-use crate::director::GhostCommand;
-use crate::event::{EventOf, Layout};
+use crate::event::{EventOf, Layout, Simulable};
 use crate::faults::ScheduledFault;
-use crate::machine::Simulable;
+use crate::steering::GhostCommand;
 
 /// A delay or duplication whose length is not decided yet.
 #[derive(Clone)]

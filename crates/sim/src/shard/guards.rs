@@ -2,17 +2,15 @@
 //!
 //! The run ends after the current window. Meanwhile the peer is crashed, or its new timers or messages are discarded.
 
+use rumormill_core::facts::{Complaint, Symptom};
+
 use super::activate::Trigger;
 use super::{CauseOf, Shard};
-use crate::event::Layout;
+use crate::event::{Layout, Simulable};
 use crate::limits::{PENDING_EVENTS, PENDING_EVENTS_PER_PEER, SHORT_TIMERS_PER_MILLISECOND};
-use crate::machine::Simulable;
 use crate::recording::{Recording, text_of};
 
-pub(crate) const NO_STORM: &str = "no_storm";
-
-/// The start of the text of a violation that the event limit has caused.
-pub(crate) const EVENT_LIMIT: &str = "the run has had more than";
+const NO_STORM: &str = "no_storm";
 
 /// Timers shorter than this many nanoseconds count towards the livelock limit.
 pub(super) const SHORT_TIMER: u64 = 1_000;
@@ -20,11 +18,11 @@ pub(super) const SHORT_TIMER: u64 = 1_000;
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Crashes a peer whose handler panicked, and discards the handler's effects.
     #[cold]
-    pub(super) fn panicked(&mut self, trigger: &Trigger<CauseOf<P, F>>, why: String) {
+    pub(super) fn panicked(&mut self, trigger: &Trigger<CauseOf<P, F>>, complaint: Complaint) {
         self.notify_activation(trigger, true);
         self.effects.clear();
-        self.crash(trigger.time, trigger.index, &why);
-        self.abort(trigger, "no_panic", || why);
+        self.crash(trigger.time, trigger.index, &complaint.to_string());
+        self.abort(trigger, "no_panic", || complaint);
     }
 
     /// Counts a short timer, and returns whether the peer has set too many.
@@ -39,9 +37,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         if is_livelocked {
             self.abort(trigger, "no_livelock", || {
                 let (limit, timer) = (SHORT_TIMERS_PER_MILLISECOND, text_of(timer));
-                format!(
+                Complaint::failure(format!(
                     "it set more than {limit} timers with almost no delay, the last being {timer}; give that a delay"
-                )
+                ))
             });
         }
         is_livelocked
@@ -56,7 +54,11 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         if self.tally.events > self.event_limit {
             let limit = self.event_limit;
             self.abort(trigger, NO_STORM, || {
-                format!("{EVENT_LIMIT} {limit} events, and it adds {}; does each cause another?", text_of(last))
+                let text = format!(
+                    "the run has had more than {limit} events, and it adds {}; does each cause another?",
+                    text_of(last)
+                );
+                Complaint::Failed(Symptom::EventLimit, text)
             });
             return true;
         }
@@ -65,10 +67,10 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let is_flooded = pending as u64 >= limit;
         if is_flooded {
             self.abort(trigger, NO_STORM, || {
-                format!(
+                Complaint::failure(format!(
                     "{limit} messages and timers are pending, and it adds {}; does each cause several more?",
                     text_of(last)
-                )
+                ))
             });
         }
         is_flooded
@@ -76,12 +78,12 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
 
     /// Ends the run: with a violation of the built-in `property` if the run is checked, and as failed otherwise.
     #[cold]
-    fn abort(&mut self, trigger: &Trigger<CauseOf<P, F>>, property: &'static str, why: impl FnOnce() -> String) {
+    fn abort(&mut self, trigger: &Trigger<CauseOf<P, F>>, property: &'static str, why: impl FnOnce() -> Complaint) {
         let peer = self.first + trigger.index as u32;
         match &mut self.monitor {
             Some(monitor) if monitor.has_found() => {}
             Some(monitor) => monitor.note(trigger.time, F::Recorder::id(trigger.cause), peer, property, why()),
-            None => _ = self.failure.get_or_insert_with(|| format!("peer {peer}: {}", why())),
+            None => _ = self.failure.get_or_insert_with(|| why().blaming(format_args!("peer {peer}:"))),
         }
     }
 }

@@ -5,8 +5,7 @@ use rumormill_core::PeerId;
 use super::activate::Trigger;
 use super::intercept::Arrival;
 use super::{CauseOf, Shard};
-use crate::event::{Event, EventOf, Hold, Input, Layout};
-use crate::machine::Simulable;
+use crate::event::{Event, EventOf, Hold, Input, Layout, Simulable};
 use crate::network::Loss;
 use crate::peers::{BACKLOGGED, INTERCEPTED, UP};
 

@@ -1,12 +1,12 @@
 //! Applies intercept rules (drop, delay, duplicate, hold) and NAT filtering to arriving messages.
 
+use rumormill_core::Wire;
 use rumormill_core::plan::{Fault, Intercept, Messages, Peers};
-use rumormill_core::{Wire, time::nanos};
+use rumormill_core::time::nanos;
 
 use super::Shard;
-use crate::event::{EventOf, Hold, Input, Layout};
+use crate::event::{EventOf, Hold, Input, Layout, Simulable};
 use crate::limits::WAITING_PER_PEER;
-use crate::machine::Simulable;
 use crate::network::Loss;
 use crate::peers::INTERCEPTED;
 

@@ -1,6 +1,7 @@
 //! Starts and restarts of peers, and the three ways to go down: a power cut, a kill and a graceful stop.
 
 use rumormill_core::Rng;
+use rumormill_core::behaviour::{Behaviour, Behaviours};
 use rumormill_core::plan::{DiskFate, DiskFault, Ending, Fault, Peers};
 use rumormill_core::rng::mix;
 use rumormill_core::trace::Kind;
@@ -11,8 +12,7 @@ use super::director_hooks::Disturbance;
 use super::observer::Hook;
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
-use crate::event::Layout;
-use crate::machine::Simulable;
+use crate::event::{Layout, Simulable};
 use crate::network::Loss;
 use crate::peers::{AWAY, BACKLOGGED, CRASHED, DONE, FINISHED, GONE, HELD, RESTARTS, STOPPING, UP, WIPES};
 use crate::recording::Recording;
@@ -105,7 +105,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     pub(super) fn kill(&mut self, trigger: Trigger<CauseOf<P, F>>) {
         let Trigger { time, index, .. } = trigger;
         self.cells[index].meta.set(RESTARTS | WIPES, false);
-        if self.cells[index].meta.is(UP) && self.shared.file_system.is_some() {
+        if self.cells[index].meta.is(UP) && Behaviours::of(self.shared.file_system).has(Behaviour::OrderlyStops) {
             self.call_on_stop(trigger, Ending::Kill);
             self.flush_until(time, index, u64::MAX);
         }

@@ -8,8 +8,7 @@ use rumormill_core::{Link, Protocol};
 use super::activate::Trigger;
 use super::buffer::Effect;
 use super::{CauseOf, Shard};
-use crate::event::Layout;
-use crate::machine::Simulable;
+use crate::event::{Layout, Simulable};
 use crate::recording::Recording;
 
 /// A point in a shard's execution. Each variant documents the `event` that is passed to the observer along with it.

@@ -4,8 +4,7 @@ use rumormill_core::Wire;
 use rumormill_core::trace::{Event, Kind};
 
 use super::{CauseOf, Shard};
-use crate::event::Layout;
-use crate::machine::Simulable;
+use crate::event::{Layout, Simulable};
 use crate::recording::Recording;
 
 pub(crate) struct Probe<P> {

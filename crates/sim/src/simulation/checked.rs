@@ -3,8 +3,9 @@
 use rumormill_core::dynamic::Config;
 use rumormill_core::trace::Sink;
 
-use super::{Simulate, Simulation, Unrecorded};
-use crate::machine::{self, Backend};
+use super::{Simulation, Unrecorded};
+use crate::assembly::{self, Backend};
+use crate::event::Simulate;
 use crate::monitor::Checks;
 use crate::{Settings, SettingsError};
 
@@ -19,7 +20,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// When the settings are invalid; the error names the field.
     pub fn checked(config: P::Config, settings: Settings, checks: &Checks<P>, sink: S) -> Result<Self, SettingsError> {
         settings.validate_against::<P>(&config)?;
-        let machine = machine::checked_machine(Config::new::<P>(config), settings, &checks.erase(), true);
+        let machine = assembly::checked_with_activity(Config::new::<P>(config), settings, &checks.erase(), true);
         Ok(Self { backend: Backend::Erased(machine), sink })
     }
 }
@@ -31,7 +32,7 @@ impl<P: Simulate> Simulation<P> {
     /// When the settings are invalid; the error names the field.
     pub fn checked_only(config: P::Config, settings: Settings, checks: &Checks<P>) -> Result<Self, SettingsError> {
         settings.validate_against::<P>(&config)?;
-        let machine = machine::checked_machine(Config::new::<P>(config), settings, &checks.erase(), false);
+        let machine = assembly::checked_with_activity(Config::new::<P>(config), settings, &checks.erase(), false);
         Ok(Self { backend: Backend::Erased(machine), sink: Unrecorded })
     }
 }

@@ -3,19 +3,18 @@
 use std::sync::Arc;
 
 use rumormill_core::dynamic::{self, Dynamic, Hosted};
+use rumormill_core::facts::Complaint;
 use rumormill_core::plan::Fault;
 use rumormill_core::{MAX_PEERS, Parameters};
 use serde::de::DeserializeOwned;
 
-use super::Simulate;
-use super::save::{
+use crate::engine::save::{
     BodyRead, HELD_UNTIL_RELEASE, Head, LoadError, StoredBacklog, StoredDisk, StoredEffect, StoredEvent, VERSION,
     WITHOUT_DISK_FAULTS, WITHOUT_PENDING,
 };
-use crate::engine::{Engine, needs_one_shard};
-use crate::event::{Event, Hold, Input, Layout};
+use crate::engine::{Engine, ErasedLayout, TypedControl, needs_one_shard};
+use crate::event::{Event, Hold, Input, Layout, Simulable, Simulate};
 use crate::faults::ScheduledFault;
-use crate::machine::{ErasedLayout, Machine, Simulable};
 use crate::peers::backlog::Backlog;
 use crate::peers::disk::{Disk, Held};
 use crate::peers::targets::TargetState;
@@ -29,7 +28,11 @@ use crate::shard::{Shard, Tally};
 /// The maximum number of progress targets in a saved run. Each target allocates memory for every peer.
 const TARGETS_MAX: usize = 256;
 
-pub(super) fn load<P>(config: P::Config, bytes: &[u8], threads: u32) -> Result<Box<dyn Machine<Dynamic>>, LoadError>
+pub(super) fn load<P>(
+    config: P::Config,
+    bytes: &[u8],
+    threads: u32,
+) -> Result<Box<dyn TypedControl<Dynamic>>, LoadError>
 where
     P: Simulate + DeserializeOwned,
     P::Timer: DeserializeOwned,
@@ -64,7 +67,7 @@ fn restore(
     mut head: Head,
     body: BodyRead<Dynamic>,
     threads: u32,
-) -> Result<Box<dyn Machine<Dynamic>>, LoadError> {
+) -> Result<Box<dyn TypedControl<Dynamic>>, LoadError> {
     let settings = settings(&head, threads)?;
     let parameters = Validators::with::<Dynamic, _>(&config, |protocol| parameters(&head, protocol))?;
     let changed =
@@ -209,7 +212,7 @@ fn restore_head<P: Simulable, F: Layout<P>>(engine: &mut Engine<P, F>, head: Hea
         shard.tally.done_at = head.tally.done_at;
     }
     let leader = &mut engine.shards[0];
-    leader.failure = head.failure;
+    leader.failure = head.failure.map(Complaint::parse);
     leader.tally.acted_at = head.tally.acted_at.min(engine.scheduler.now());
     (leader.tally.digest, leader.tally.messages, leader.tally.events) =
         (head.tally.digest, head.tally.messages, head.tally.events);
@@ -285,7 +288,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     fn restore_disk(
         &mut self,
         index: usize,
-        durable: super::save::Durable,
+        durable: crate::engine::save::Durable,
         outbox: Vec<Held<StoredEffect<P::Message>>>,
     ) {
         let held = outbox.into_iter().map(|held| match held {

@@ -2,13 +2,14 @@
 
 use std::ffi::{CStr, c_char};
 
-use super::overrides::{original, use_vdso};
-use super::{Start, exit, zygote};
+use super::{Start, exit, original};
 use crate::Setup;
+use crate::legacy::sys::overrides::use_vdso;
+use crate::legacy::sys::zygote;
 
 /// The first arguments. The second is the [offset](offset_of) of a [`Setup`].
 pub const HOST_MARK: &str = "--rumormill-host";
-pub(super) const ZYGOTE_MARK: &str = "--rumormill-zygote";
+pub const ZYGOTE_MARK: &str = "--rumormill-zygote";
 
 type Main = unsafe extern "C" fn(i32, *const *const c_char) -> i32;
 

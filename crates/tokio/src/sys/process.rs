@@ -4,7 +4,7 @@ use std::ffi::{CStr, CString, c_char};
 use std::io;
 
 use rumormill_kernel::linux::Call;
-use rumormill_programs::supervised::Request;
+use rumormill_supervisor::Request;
 
 use super::real;
 
@@ -66,7 +66,7 @@ impl Start {
         // SAFETY: the array ends with a null pointer, and is never freed. No other thread exists yet.
         let own = unsafe { (&raw mut environ).replace(pointers.as_ptr()) };
         let result = std::thread::scope(|scope| {
-            let thread = std::thread::Builder::new().stack_size(super::threads::MAIN_STACK_BYTES);
+            let thread = std::thread::Builder::new().stack_size(super::MAIN_STACK_BYTES);
             thread.spawn_scoped(scope, work).ok()?.join().ok()
         });
         // SAFETY: this is the old array. Threads that the work has left behind would race with any `setenv` too.

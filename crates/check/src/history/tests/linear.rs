@@ -131,7 +131,7 @@ fn exceeding_search_limit_yields_undecided_verdict() {
 
 /// The sequential specification for Stateright's testers: three registers and a counter.
 #[derive(Clone, Debug, Default)]
-struct Machine {
+struct Automaton {
     registers: [Option<u8>; 3],
     counter: i64,
 }
@@ -151,7 +151,7 @@ enum Response {
     Total(i64),
 }
 
-impl SequentialSpec for Machine {
+impl SequentialSpec for Automaton {
     type Op = Request;
     type Ret = Response;
 
@@ -198,8 +198,8 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
 
 /// Runs `moves`, and returns Stateright's verdict and the equivalent history for our checker.
 fn both(moves: &[Move]) -> (bool, SessionHistory) {
-    let mut other = LinearizabilityTester::new(Machine::default());
-    let (mut states, mut history) = (vec![Machine::default()], SessionHistory::default());
+    let mut other = LinearizabilityTester::new(Automaton::default());
+    let (mut states, mut history) = (vec![Automaton::default()], SessionHistory::default());
     let mut open: [Option<(Request, Option<Response>, usize)>; 4] = Default::default();
     for (time, (session, invocation, early, age)) in (0_u64..).zip(moves) {
         let now = Instant::from_nanos(time * 1_000_000_000);
@@ -251,7 +251,7 @@ proptest! {
         // Stateright tries all orders, so keep the history short.
         let mut history = history;
         history.operations.truncate(9);
-        let mut other = SequentialConsistencyTester::new(Machine::default());
+        let mut other = SequentialConsistencyTester::new(Automaton::default());
         for operation in &history.operations {
             let key = ["x", "y", "z"].iter().position(|name| *name == operation.key()).unwrap();
             let value = |value: &Option<Value>| value.as_ref().map(|value| value.0.parse::<u8>().unwrap());

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use libc::{EFBIG, EIO};
+use rumormill_core::behaviour::Behaviour;
 
 use super::inotify::Changes;
 use super::{SyncJob, io};
@@ -173,7 +174,7 @@ impl Context<'_> {
 
     /// Like `resize`, but also updates the times of a file that has that size already, as Linux does.
     pub fn truncate(&mut self, node: Node, size: usize) -> Result {
-        if size == self.kernel.size_of(node) && !self.kernel.files.is_of_0_1_2() {
+        if size == self.kernel.size_of(node) && self.kernel.has(Behaviour::TruncationSetsTimes) {
             self.kernel.files.set_attributes(node, "times", |it| it.modified = it.changed);
         }
         self.resize(node, size)

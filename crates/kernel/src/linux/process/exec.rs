@@ -1,6 +1,7 @@
 //! Replaces a process's program: see execve(2).
 
 use libc::{ENOEXEC, ETXTBSY};
+use rumormill_core::behaviour::Behaviour;
 
 use super::{Life, Program};
 use crate::fs::{FileType, ROOT};
@@ -53,7 +54,7 @@ pub fn sys_execveat(
     let arguments = read_strings(cx, arguments, &mut room)?;
     let environment = read_strings(cx, variables, &mut room)?;
     cx.exec(place, &path, arguments, environment)?;
-    let deadline = cx.kernel.clocks.monotonic + if cx.kernel.files.is_of_0_1_2() { 0 } else { LOAD_TIME };
+    let deadline = cx.kernel.clocks.monotonic + if cx.kernel.has(Behaviour::ExecTakesTime) { LOAD_TIME } else { 0 };
     let then = Then::Complete(Completion::Unchanged);
     Ok(State::Waiting(Wait { channels: Vec::new(), deadline: Some(deadline), then }))
 }

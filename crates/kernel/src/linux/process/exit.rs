@@ -3,23 +3,13 @@
 use std::fmt;
 
 use libc::{ECHILD, SIGCHLD, WEXITSTATUS, WIFCONTINUED, WIFEXITED, WIFSTOPPED, WSTOPSIG, WTERMSIG};
+use rumormill_core::facts::ExitStatus;
 
 use super::{INIT, Life, Process, limits};
 use crate::linux::abi::SignalInfo;
 use crate::linux::prelude::*;
 use crate::linux::signal::{ActionFlags, Target};
 use crate::linux::{Guest, Stop};
-
-/// The signals with which a process ends after a fault of its own, or when it aborts.
-const CRASH_SIGNALS: [(i32, &str); 7] = [
-    (libc::SIGSEGV, "SIGSEGV"),
-    (libc::SIGABRT, "SIGABRT"),
-    (libc::SIGBUS, "SIGBUS"),
-    (libc::SIGILL, "SIGILL"),
-    (libc::SIGFPE, "SIGFPE"),
-    (libc::SIGTRAP, "SIGTRAP"),
-    (libc::SIGSYS, "SIGSYS"),
-];
 
 /// The wait status of a process that has been continued.
 pub const CONTINUED: i32 = 0xffff;
@@ -59,6 +49,12 @@ impl Exit {
         Some(WTERMSIG(self.status)).filter(|signal| *signal != 0)
     }
 
+    /// Returns how it has ended.
+    #[must_use]
+    pub fn status(self) -> ExitStatus {
+        self.signal().map_or(ExitStatus::Code(WEXITSTATUS(self.status)), ExitStatus::Signal)
+    }
+
     /// Returns its exit code as a shell reports it: after a signal, 128 more than that.
     #[must_use]
     pub fn code(self) -> i32 {
@@ -87,7 +83,7 @@ impl Exit {
     /// Returns the name of the signal, if the process has crashed or aborted.
     #[must_use]
     pub fn crash_signal(self) -> Option<&'static str> {
-        CRASH_SIGNALS.iter().find(|(signal, _)| *signal == WTERMSIG(self.status)).map(|(_, name)| *name)
+        self.status().crash_signal()
     }
 }
 
@@ -95,10 +91,7 @@ impl Exit {
 impl fmt::Display for Exit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(if self.is_first { "" } else { "has a process that " })?;
-        match WTERMSIG(self.status) {
-            0 => write!(f, "exited with the code {}", WEXITSTATUS(self.status)),
-            signal => write!(f, "was killed by signal {signal}"),
-        }
+        self.status().fmt(f)
     }
 }
 

@@ -2,6 +2,8 @@
 //!
 //! The draws that would follow each reading are made in advance. So threads still switch at readings, and timers still fire.
 
+use rumormill_core::behaviour::Behaviour;
+
 use super::CALL_CPU_TIME;
 use crate::linux::prelude::*;
 use crate::linux::{CLOCK_READ_MAX, ClockPage, Completion, Step};
@@ -35,7 +37,7 @@ impl Kernel {
 
 impl Context<'_> {
     pub(super) fn resume_with_clocks(&mut self, completion: Completion) -> Step {
-        let Some(page) = self.guest.clock_page().filter(|_| !self.kernel.files.is_of_0_1_2()) else {
+        let Some(page) = self.guest.clock_page().filter(|_| self.kernel.has(Behaviour::ClockPage)) else {
             return self.guest.resume(self.tid, completion);
         };
         let (granted, ends_turn) = self.kernel.draw_readings();

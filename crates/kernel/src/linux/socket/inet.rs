@@ -7,6 +7,7 @@ mod settings;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
 use libc::{AF_INET, AF_INET6, EAFNOSUPPORT, EALREADY, EINPROGRESS, IPPROTO_TCP, IPPROTO_UDP, SOCK_DGRAM, SOCK_STREAM};
+use rumormill_core::behaviour::Behaviour;
 
 use super::{Domain, Family, Incoming, MessageFlags, OptionKey, Outgoing, family_of};
 use crate::linux::abi::{AddressV4, AddressV6};
@@ -28,7 +29,7 @@ pub fn create(cx: &mut Context<'_>, is_v6: bool, style: i32, protocol: i32) -> R
         _ => return cx.decline("IP protocols other than TCP and UDP", libc::EPROTONOSUPPORT),
     };
     let id = cx.kernel.network.socket(is_v6, is_stream);
-    let is_like_linux = !cx.kernel.files.is_of_0_1_2();
+    let is_like_linux = cx.kernel.has(Behaviour::LinuxTcp);
     let tuning = cx.kernel.network.tuning(id)?;
     tuning.delays_small_segments = is_like_linux;
     tuning.has_quick_acks = is_like_linux;

@@ -3,16 +3,20 @@
 //! The halves' quorums then intersect in it alone, so nobody else makes up for a vote or a promise that it forgets.
 
 use rumormill_core::Rng;
+use rumormill_core::facts::Site;
 use rumormill_core::plan::SiteKind::{BeforeSync, Metadata, Send, Write};
-use rumormill_core::plan::{SiteKind, SiteSet};
+use rumormill_core::plan::SiteSet;
 
-use crate::director::pick;
+use crate::draws::pick;
 
 /// Each start of a large server costs as much as many calls.
 const REBOOTS_MAX: u32 = 24;
 
 /// The share of hasty sends after which it reboots. It must also live long enough to contradict itself.
 const HASTY_CHANCE: f64 = 0.6;
+
+/// The share of other sends after which it reboots. A run picks one.
+const SEND_CHANCES: [f64; 3] = [0.01, 0.05, 0.2];
 
 #[derive(Clone)]
 pub(super) struct Bridge {
@@ -28,7 +32,7 @@ pub(super) struct Bridge {
 
 impl Bridge {
     pub(super) fn draw(rng: &mut Rng, server: u32) -> Self {
-        let chance = pick(rng, [0.01, 0.05, 0.2]);
+        let chance = pick(rng, SEND_CHANCES);
         Self {
             server,
             chance,
@@ -44,11 +48,11 @@ impl Bridge {
             .then(|| SiteSet::new(&[Send, Write, Metadata, BeforeSync], u64::MAX))
     }
 
-    pub(super) fn reboots_after(&mut self, time: u64, peer: u32, site: &str) -> bool {
+    pub(super) fn reboots_after(&mut self, time: u64, peer: u32, site: &Site) -> bool {
         if self.last_reboot == Some(time) || !self.watched(peer).is_some_and(|sites| sites.contains(site)) {
             return false;
         }
-        let reboots = if SiteKind::of(site) == Some(Send) {
+        let reboots = if site.kind() == Send {
             self.sent_at = Some(time);
             self.rng.chance(self.chance)
         } else {
@@ -67,10 +71,11 @@ fn a_bridge_prefers_the_sends_that_a_write_follows() {
     let reboots = |sites: [&str; 2]| {
         let reboots_with = |&seed: &u64| {
             let mut bridge = Bridge::draw(&mut Rng::new(seed), 1);
-            sites.iter().any(|site| bridge.reboots_after(1, 1, site))
+            sites.iter().any(|site| bridge.reboots_after(1, 1, &Site::parse(site).unwrap()))
         };
         (0..200).filter(reboots_with).count()
     };
-    let (send, write) = ("after send to port 7000", "after write /host/vote");
+    let send = "after send to port 7000";
+    let write = "after write /host/vote";
     assert!(reboots([send, write]) > 3 * reboots([write, send]));
 }

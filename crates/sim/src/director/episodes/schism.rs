@@ -6,11 +6,14 @@
 use rumormill_core::Rng;
 use rumormill_core::rng::mix;
 
-use super::super::clients::Burst;
-use super::super::ghosts::{Release, WaitsFor};
-use super::super::swarm::{Action, Injection};
-use super::super::{log_uniform, pick};
 use super::{Capture, Episodes, Scene, Step};
+use crate::director::clients::Burst;
+use crate::director::ghosts::{Release, WaitsFor};
+use crate::director::swarm::{Action, Injection};
+use crate::draws::{log_uniform, pick};
+
+/// The chance that a schism cuts off a group, and not one peer.
+const SPLIT_CHANCE: f64 = 0.7;
 
 /// The probability that a run with episodes has a schism instead.
 const CHANCE: f64 = 0.25;
@@ -29,7 +32,7 @@ impl Episodes {
         let target = pick(rng, [scene.peer, scene.other]);
         let start = scene.time + log_uniform(rng, duration / 200, duration / 8);
         let length = log_uniform(rng, duration / 4, duration / 4 * 3);
-        let action = if self.peers > 3 && rng.chance(0.7) { Action::Split } else { Action::Isolate };
+        let action = if self.peers > 3 && rng.chance(SPLIT_CHANCE) { Action::Split } else { Action::Isolate };
         self.scheduled.push((start, Step::Inject(Injection { action, length }, target)));
 
         let other = 1 + (target + rng.below(u64::from(self.peers - 1).max(1)) as u32) % self.peers;
@@ -41,7 +44,9 @@ impl Episodes {
             let ready = start + length / 8 * 7;
             let drawn = self.draw_capture(rng, scene, ready);
             let release = Release { waits_for: WaitsFor::Nothing, reboots: false, ..drawn.release };
-            let (from, to, kind) = (None, Some(target), None);
+            let from = None;
+            let to = Some(target);
+            let kind = None;
             self.captures.push(Capture { from, to, kind, until: start, remaining: 16, release, ..drawn });
         }
     }
@@ -51,7 +56,8 @@ impl Episodes {
 fn both_sides_get_calls_and_then_the_target_gets_ghosts() {
     let nemesis = rumormill_core::plan::Nemesis::new(std::time::Duration::from_secs(2));
     let rng = &mut Rng::new(1);
-    let mut schisms = Vec::from_iter((0..100).map(|_| Episodes::draw(rng, &nemesis, 0, 3)).filter(|it| it.is_schism));
+    let mut schisms =
+        Vec::from_iter((0..100).map(|_| Episodes::draw(rng, &nemesis, 0, 3)).filter(|episodes| episodes.is_schism));
     assert!((10..50).contains(&schisms.len()));
     for schism in &mut schisms {
         schism.add_schism(rng, Scene { time: 0, peer: 1, other: 3, kind: None });

@@ -10,7 +10,8 @@ use rumormill_core::plan::{Fault, Intercept, Messages, Peers};
 use super::ActiveNemesis;
 use crate::director::campaign::MILLISECOND;
 use crate::director::clients::Ration;
-use crate::director::{Decided, log_uniform, one, pick};
+use crate::draws::{log_uniform, pick};
+use crate::steering::{Decided, one};
 
 impl ActiveNemesis {
     /// Lets the messages in flight from `sender` reach only one server, and drops that one's own for `length`.
@@ -18,7 +19,7 @@ impl ActiveNemesis {
         // The sender needs a quorum of the others.
         self.resolve(time, 0);
         let servers_but =
-            |absent: &[u32]| Vec::from_iter(self.victims.iter().copied().filter(|it| !absent.contains(it)));
+            |absent: &[u32]| Vec::from_iter(self.victims.iter().copied().filter(|peer| !absent.contains(peer)));
         let Some(&receiver) = self.rng.choose(&servers_but(&[sender])) else { return };
         let mut drop_for = |from: u32, length: u64| {
             let messages = Messages { from: one(from), to: Peers::Numbers(servers_but(&[from, receiver])), kind: None };

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use rumormill_core::facts::Site;
+
 use super::super::CrashPoint;
 use super::*;
 
@@ -89,8 +91,8 @@ fn sequences(kinds: &[FaultKind], start: impl Fn(&mut ActiveNemesis, u64)) -> Ve
 
 fn strike(aim: Aim) -> impl Fn(&mut ActiveNemesis, u64) {
     move |active, variant| {
-        let (site, context, time, armed_at, nemesis, after) = Default::default();
-        let point = CrashPoint { aim, peer: 1, site, context, time, armed_at, nemesis, after };
+        let site = Site::parse("before the function flush").unwrap();
+        let point = CrashPoint { aim, peer: 1, site, context: 0, time: 0, armed_at: 0, nemesis: 0, after: None };
         active.follow(&Chosen { point, variant });
     }
 }
@@ -111,7 +113,10 @@ fn the_server_of_a_lone_outage_returns_last_and_only_its_recovery_is_struck() {
         let &(back, absent) = restarts.last().unwrap();
         assert!((3 * SECOND..=6 * SECOND).contains(&back) && back - restarts[0].0 <= SECOND, "{restarts:?}");
         for server in 1..=3 {
-            assert_eq!(nemesis.aims.watched(back, server).contains("after write /host/state"), server == absent);
+            assert_eq!(
+                nemesis.aims.watched(back, server).contains(&Site::parse("after write /host/state").unwrap()),
+                server == absent
+            );
         }
         restarts.len()
     });
@@ -125,7 +130,8 @@ fn lone_damage_awaits_a_late_restart_and_needs_a_request() {
         let mut nemesis = nemesis(&FaultKind::ALL, Hazards { damaged_files: true, ..Hazards::default() }, seed);
         nemesis.start_lone(Lone::Damage);
         let [(back, server)] = restarts_of(&mut nemesis)[..] else { panic!("seed {seed} needs one restart") };
-        let watches_opens = |time| nemesis.aims.watched(time, server).contains("after open /host/state");
+        let watches_opens =
+            |time| nemesis.aims.watched(time, server).contains(&Site::parse("after open /host/state").unwrap());
         assert!(watches_opens(back) && !watches_opens(4 * SECOND - 1));
     }
     assert!(!nemesis(&FaultKind::ALL, Hazards::default(), 0).allows(Lone::Damage));
@@ -171,8 +177,8 @@ fn only_the_bridge_of_a_partition_reboots_and_only_after_its_sends() {
         let Fault::Cut { from, to, both: true } = faults_of(&mut nemesis.clone()).remove(0).1 else { panic!("no cut") };
         let halves = [from, to].map(|half| half.resolve(seed, 4)).concat();
         for (time, server) in (1..20_000).map(|step| step * 1000).zip((1..=3).cycle()) {
-            nemesis.aims.visited(time, server, "after send to port 7000", None);
-            nemesis.aims.visited(time + 500, server, "after write /host/log", None);
+            nemesis.aims.visited(time, server, &Site::parse("after send to port 7000").unwrap(), None);
+            nemesis.aims.visited(time + 500, server, &Site::parse("after write /host/log").unwrap(), None);
         }
         let restarts = restarts_of(&mut nemesis);
         assert_eq!((halves.len(), restarts.len()), (2, 24));

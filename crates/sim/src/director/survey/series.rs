@@ -6,6 +6,8 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use rumormill_core::facts::{Site, SiteKind};
+
 use super::CrashPoint;
 
 /// The numbers of syncs of a series that is worth its branches.
@@ -24,18 +26,21 @@ pub(super) struct Series {
 
 impl Series {
     /// Only a file with changes has a site at its sync. So after a write, the next sync may be of the same file again.
-    pub(super) fn add_visit(&mut self, peer: u32, site: &str) {
-        if let Some(path) = site.strip_prefix("after write ").filter(|_| !self.open.is_empty())
-            && let Some(ended) = self.open.remove(&(peer, path.into()))
+    pub(super) fn add_visit(&mut self, peer: u32, site: &Site) {
+        if site.kind() == SiteKind::Write
+            && !self.open.is_empty()
+            && let Some(ended) = self.open.remove(&(peer, site.object().into()))
         {
             self.offer(ended);
         }
     }
 
     pub(super) fn add_sync(&mut self, point: CrashPoint) {
-        let Some(path) = point.site.strip_prefix("before fsync ").filter(|path| path.contains('#')) else { return };
-        let points = self.open.entry((point.peer, path.into())).or_default();
-        let has_ended = points.last().is_some_and(|it| point.time - it.time > GAP_MAX);
+        if point.site.kind() != SiteKind::BeforeSync || !point.site.is_numbered() {
+            return;
+        }
+        let points = self.open.entry((point.peer, point.site.object().into())).or_default();
+        let has_ended = points.last().is_some_and(|last| point.time - last.time > GAP_MAX);
         let ended = if has_ended { std::mem::take(points) } else { Vec::new() };
         // Of a series that is too long, only its last sync matters.
         points.truncate(*LENGTHS.end());

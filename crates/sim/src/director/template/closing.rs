@@ -10,8 +10,9 @@ use rumormill_core::plan::templates::{Command, KILL_COMMANDS, RECOVERY_IS_DUE, R
 use rumormill_core::trace::{COMMAND_STARTED, COMPLETED, LABEL, RECOVERING};
 
 use super::{Template, call};
-use crate::director::{RunView, goals, one};
-use crate::shard::buffer::Observed;
+use crate::director::goals;
+use crate::event::Observed;
+use crate::steering::{RunView, one};
 
 /// How often it looks whether the commands have ended, in nanoseconds.
 const POLL: u64 = 20_000_000;
@@ -102,7 +103,7 @@ impl Closing {
                 Some(command) => {
                     let hosts: BTreeSet<u32> = self.running.values().copied().collect();
                     entries.extend(
-                        hosts.into_iter().map(|it| Fault::Request { peers: one(it), text: KILL_COMMANDS.into() }),
+                        hosts.into_iter().map(|host| Fault::Request { peers: one(host), text: KILL_COMMANDS.into() }),
                     );
                     Stage::Chosen(command)
                 }
@@ -117,7 +118,9 @@ impl Closing {
             stage @ Stage::Settling { until } if time < until && !self.recovering.is_empty() => stage,
             Stage::Settling { .. } => {
                 entries.extend(
-                    self.recovering.iter().map(|it| Fault::Request { peers: one(*it), text: RECOVERY_IS_DUE.into() }),
+                    self.recovering
+                        .iter()
+                        .map(|host| Fault::Request { peers: one(*host), text: RECOVERY_IS_DUE.into() }),
                 );
                 Stage::Over
             }
@@ -131,6 +134,8 @@ impl Closing {
         // The order does not depend on which may run, so that shrinking seldom changes the choice.
         let mut commands = self.template.with_role(|role| matches!(role, Role::Eventually | Role::Finally));
         self.template.rng("closing").shuffle(&mut commands);
-        commands.into_iter().find(|it| self.has_started_driver && (it.role == Role::Eventually || have_all_ended))
+        commands
+            .into_iter()
+            .find(|command| self.has_started_driver && (command.role == Role::Eventually || have_all_ended))
     }
 }

@@ -3,14 +3,22 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use rumormill_core::Rng;
 use rumormill_core::plan::Clients;
 use rumormill_core::plan::templates::{Command, Role};
+use rumormill_core::time::nanos;
 use rumormill_core::trace::{COMPLETED, LABEL};
-use rumormill_core::{Rng, time::nanos};
 
 use super::Template;
-use crate::director::{RunView, log_uniform};
-use crate::shard::buffer::Observed;
+use crate::draws::{log_uniform, pick};
+use crate::event::Observed;
+use crate::steering::RunView;
+
+/// The chance that a run uses a given driver.
+const ENABLED_CHANCE: f64 = 0.7;
+
+/// The values of `race_chance` among which a run picks.
+const RACE_CHANCES: [f64; 3] = [0.0, 0.3, 0.6];
 
 /// The range of the number of commands that a run starts for each client. Each costs the start of a process.
 const STARTS: (u64, u64) = (2, 8);
@@ -41,7 +49,7 @@ impl Drivers {
     pub fn new(template: &Template, clients: &Clients, from: u64) -> Self {
         let mut rng = template.rng("drivers");
         let singleton =
-            rng.choose(&template.with_role(Role::is_driver)).filter(|it| it.role == Role::Singleton).cloned();
+            rng.choose(&template.with_role(Role::is_driver)).filter(|command| command.role == Role::Singleton).cloned();
         let repeats =
             |role| role == Role::Anytime || singleton.is_none() && matches!(role, Role::Parallel | Role::Serial);
         Self {
@@ -61,14 +69,14 @@ impl Drivers {
 
     pub fn reseed(&mut self, seed: u64, time: u64) {
         self.rng = Rng::new(seed);
-        self.enabled = self.repeating.iter().filter(|_| self.rng.chance(0.7)).cloned().collect();
+        self.enabled = self.repeating.iter().filter(|_| self.rng.chance(ENABLED_CHANCE)).cloned().collect();
         if !self.enabled.iter().any(|command| command.role.is_driver()) {
             self.enabled.clone_from(&self.repeating);
         }
         let count = self.running_max as u64;
         self.gap =
             (self.window.end - self.window.start) / log_uniform(&mut self.rng, count * STARTS.0, count * STARTS.1);
-        self.race_chance = [0.0, 0.3, 0.6][self.rng.below(3) as usize];
+        self.race_chance = pick(&mut self.rng, RACE_CHANCES);
         self.next = time.max(self.window.start) + self.rng.below(self.gap / 4 + 1);
     }
 
@@ -91,8 +99,8 @@ impl Drivers {
 
     fn may_start(&self, command: &Command) -> bool {
         // Commands that watch for a long time must leave room for the drivers.
-        let alike = self.running.values().filter(|it| it.role.is_driver() == command.role.is_driver());
-        alike.count() < self.running_max && self.running.values().all(|it| it.role.may_overlap(command.role))
+        let alike = self.running.values().filter(|other| other.role.is_driver() == command.role.is_driver());
+        alike.count() < self.running_max && self.running.values().all(|other| other.role.may_overlap(command.role))
     }
 
     fn choose(&mut self, run_view: &dyn RunView) -> Option<Command> {

@@ -7,11 +7,10 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::Subject;
 use crate::search::Case;
 
 /// The prefix of the test filter, whose full form is `rumormill-serve=TYPE/PROPERTY`.
-const SERVE: &str = "rumormill-serve=";
+pub(crate) const SERVE: &str = "rumormill-serve=";
 
 /// The test that saved a counterexample.
 #[derive(Serialize, Deserialize)]
@@ -52,22 +51,11 @@ impl CargoTest {
             return Err(format!("{:?} is not the name of a test", self.name));
         }
         let [protocol, property] = [case.protocol.as_deref(), case.property()].map(Option::unwrap_or_default);
-        let (package, filter) = (format!("--package={}", self.package), format!("{SERVE}{protocol}/{property}"));
+        let package = format!("--package={}", self.package);
+        let filter = format!("{SERVE}{protocol}/{property}");
         let mut words = vec!["cargo", "test", "--quiet", "--tests", "--no-fail-fast", &package];
         words.extend(self.release.then_some("--release"));
         words.extend(["--", "--exact", "--include-ignored", "--nocapture", &self.name, &filter]);
         Ok(words.into_iter().map(String::from).collect())
-    }
-}
-
-impl Subject {
-    /// If this process was started by a [`CargoTest::command`] for this subject, serves the protocol and exits.
-    pub(crate) fn serve_if_requested(&self) {
-        let prefix = format!("{SERVE}{}/", self.type_name);
-        let is_checked = |property: &str| property.is_empty() || self.names().contains(&property);
-        if std::env::args_os().any(|word| word.to_string_lossy().strip_prefix(&prefix).is_some_and(is_checked)) {
-            #[cfg(unix)]
-            std::process::exit(self.serve().is_err().into());
-        }
     }
 }

@@ -6,11 +6,13 @@ mod linearization;
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use rumormill_core::Instant;
-use rumormill_core::explanation::{Names, named_operations, named_peers};
+use rumormill_core::explanation::{Names, named_peers};
+use rumormill_core::facts::Citations;
 use rumormill_core::trace::{Event, EventId, Kind, LABEL, TCP_CONTROL};
 use rumormill_core::view::ROLE;
 
 use crate::{Mode, Operation, Operations, Run, Violation};
+
 pub(super) use linearization::Linearization;
 
 const OPERATIONS_MAX: usize = 12;
@@ -63,7 +65,7 @@ pub(super) struct Message {
 impl Evidence {
     pub fn of(run: &Run, violation: &Violation) -> Self {
         let mut evidence = Self::default();
-        let ids = named_operations(&violation.text);
+        let Citations(ids) = Citations::parse(&violation.text);
         let mut named: BTreeSet<u64> = named_peers(&violation.text).into_iter().map(u64::from).collect();
         let is_external = run.file().mode == Mode::Reporter;
         named.extend(Some(u64::from(violation.peer)).filter(|&peer| peer > 0));
@@ -206,6 +208,6 @@ mod tests {
 
     #[test]
     fn operations_are_parsed_from_the_violation_message() {
-        assert!(named_operations("#7 read 3 after (#12, #x) #").into_iter().eq([7, 12]));
+        assert!(Citations::parse("#7 read 3 after (#12, #x) #").0.into_iter().eq([7, 12]));
     }
 }

@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, IPPROTO_UDP, SOL_SOCKET};
+use rumormill_core::behaviour::Behaviour;
 
 use crate::linux::abi::TcpInfo;
 use crate::linux::prelude::*;
@@ -15,7 +16,7 @@ const KEEPALIVE_MAX: u32 = 32_767;
 
 pub fn apply(kernel: &mut Kernel, id: SocketId, key: OptionKey, value: &[u8]) -> Result {
     let number: u32 = abi::parse(value).unwrap_or(0);
-    let is_like_linux = !kernel.files.is_of_0_1_2();
+    let is_like_linux = kernel.has(Behaviour::LinuxTcp);
     match key {
         (SOL_SOCKET, libc::SO_BINDTODEVICE) => kernel.omit("ignored SO_BINDTODEVICE".into()),
         (IPPROTO_IP, libc::IP_TTL | libc::IP_MULTICAST_TTL)

@@ -1,0 +1,292 @@
+//! Why a run does not pass: its program has failed, it cannot be judged, or a checker has given up.
+
+use std::any::Any;
+use std::collections::BTreeSet;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::quotation::without_output;
+use super::{Citations, ExitStatus, source_location};
+
+/// The start of the error of a check that could not decide. At the end of a run, such an error is no violation.
+pub const UNDECIDED: &str = "undecided: ";
+
+/// The start of a [`Refusal`] in the lock-step protocol, in the error of a user's check, and in stored runs.
+#[doc(hidden)]
+pub const REFUSED: &str = "invalid program: ";
+
+/// What the first line of a [`Refusal::Stuck`] has in the lock-step protocol.
+#[doc(hidden)]
+pub const STUCK: &str = "without a system call, and is at the address";
+
+/// The start of a [`Symptom::Hang`] in the lock-step protocol.
+#[doc(hidden)]
+pub const HUNG: &str = "the program did not reply in time";
+
+/// What a check, a handler or the simulator has against a run. Its texts are only for people.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Complaint {
+    /// The program under test is to blame.
+    Failed(Symptom, String),
+    /// The test is to blame, or the simulator. That ends a search without a counterexample.
+    Refused(Refusal),
+    /// A checker could not decide.
+    Undecided(String),
+}
+
+/// How a program's failure shows.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Symptom {
+    /// These calls have results that their model forbids.
+    Anomaly(Citations),
+    /// A panic or an exception.
+    Panic {
+        /// Its place in the source.
+        location: String,
+        /// The calls that its message cites.
+        cited: Citations,
+    },
+    /// A process has crashed, or exited with an error.
+    Exit {
+        /// How it has ended.
+        status: ExitStatus,
+        /// Where its own output says that it failed. That labels a list of causes, and decides nothing.
+        reported_at: Option<String>,
+    },
+    /// An assertion that a whole program has reported is false.
+    Assertion {
+        /// Its name, under which it counts as a property of its own.
+        name: String,
+        /// The values that the program has attached.
+        details: String,
+        /// The call of the test command, if that is what has failed.
+        cited: Citations,
+    },
+    /// A handler has not returned within its timeout.
+    Hang,
+    /// The run has had more events than its limit.
+    EventLimit,
+    /// Only its text says more.
+    Other,
+}
+
+/// Why a run can have no verdict.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Refusal {
+    /// The experiment or a client is wrong, or a program needs what is not simulated.
+    Invalid(String),
+    /// A thread never lets another run. A fault may have led it there, so other runs can still have a verdict.
+    Stuck(String),
+}
+
+impl Refusal {
+    /// Reads the released form, which begins with a prefix. Later in a text, that is only a quotation.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let why = text.strip_prefix(REFUSED)?;
+        let is_stuck = why.lines().next().is_some_and(|line| line.contains(STUCK));
+        Some(if is_stuck { Self::Stuck(why.into()) } else { Self::Invalid(why.into()) })
+    }
+
+    /// Finds the reason in a stored violation, which may begin with a peer's name.
+    #[must_use]
+    pub fn in_stored(text: &str) -> Option<&str> {
+        text.lines().next()?.find(REFUSED).map(|start| &text[start + REFUSED.len()..])
+    }
+
+    /// Says what is wrong, and what to do.
+    #[must_use]
+    pub fn why(&self) -> &str {
+        let (Self::Invalid(why) | Self::Stuck(why)) = self;
+        why
+    }
+
+    /// Like [`Refusal::why`], for an error that is only shown.
+    #[must_use]
+    pub fn into_why(self) -> String {
+        self.why().into()
+    }
+}
+
+impl From<String> for Refusal {
+    fn from(why: String) -> Self {
+        Self::Invalid(why)
+    }
+}
+
+impl From<&str> for Refusal {
+    fn from(why: &str) -> Self {
+        Self::Invalid(why.into())
+    }
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{REFUSED}{}", self.why())
+    }
+}
+
+impl Symptom {
+    /// Reads the message of a panic, an exception or a user's check.
+    #[must_use]
+    pub fn parse(message: &str) -> Self {
+        if message.starts_with(HUNG) {
+            return Self::Hang;
+        }
+        let message = &without_output(message);
+        if let Some(status) = ExitStatus::parse(message) {
+            return Self::Exit { status, reported_at: None };
+        }
+        let cited = Citations::parse(message);
+        match source_location(message) {
+            Some(location) => Self::Panic { location, cited },
+            None if cited.0.is_empty() => Self::Other,
+            None => Self::Anomaly(cited),
+        }
+    }
+
+    /// Returns the ids of the calls that show it.
+    #[must_use]
+    pub fn cited(&self) -> BTreeSet<u64> {
+        match self {
+            Self::Anomaly(cited) | Self::Panic { cited, .. } | Self::Assertion { cited, .. } => cited.0.clone(),
+            _ => BTreeSet::new(),
+        }
+    }
+
+    /// Whether two failures of one property count as the same bug, so that shrinking may go from one to the other.
+    #[must_use]
+    pub fn is_like(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Panic { location: ours, .. }, Self::Panic { location: theirs, .. }) => ours == theirs,
+            (Self::Exit { status: ours, .. }, Self::Exit { status: theirs, .. }) => ours == theirs,
+            (Self::Assertion { name: ours, .. }, Self::Assertion { name: theirs, .. }) => ours == theirs,
+            _ => !self.has_identity() && !other.has_identity(),
+        }
+    }
+
+    const fn has_identity(&self) -> bool {
+        matches!(self, Self::Panic { .. } | Self::Exit { .. } | Self::Assertion { .. })
+    }
+}
+
+impl Complaint {
+    /// Returns a failure with no particular symptom.
+    pub fn failure(text: impl Into<String>) -> Self {
+        Self::Failed(Symptom::Other, text.into())
+    }
+
+    /// Returns a violation that the calls with these ids show.
+    pub fn anomaly(cited: impl IntoIterator<Item = u64>, text: String) -> Self {
+        Self::Failed(Symptom::Anomaly(Citations(cited.into_iter().collect())), text)
+    }
+
+    /// Returns a [`Refusal::Invalid`].
+    pub fn invalid(why: impl Into<String>) -> Self {
+        Self::Refused(Refusal::Invalid(why.into()))
+    }
+
+    /// Returns how the program has failed, if it has.
+    #[must_use]
+    pub const fn symptom(&self) -> Option<&Symptom> {
+        if let Self::Failed(symptom, _) = self { Some(symptom) } else { None }
+    }
+
+    /// Reads a released form: the error of a user's check or of a lock-step child, or a stored one.
+    #[must_use]
+    pub fn parse(text: String) -> Self {
+        if let Some(refusal) = Refusal::parse(&text) {
+            return Self::Refused(refusal);
+        }
+        match text.strip_prefix(UNDECIDED) {
+            Some(why) => Self::Undecided(why.into()),
+            None => Self::Failed(Symptom::parse(&text), text),
+        }
+    }
+
+    /// Returns the same facts with another text.
+    #[must_use]
+    pub fn reworded(mut self, reword: impl FnOnce(&str) -> String) -> Self {
+        let (Self::Failed(_, text)
+        | Self::Undecided(text)
+        | Self::Refused(Refusal::Invalid(text) | Refusal::Stuck(text))) = &mut self;
+        *text = reword(text);
+        self
+    }
+
+    /// Begins a failure's text with who has failed. A refusal already says what it is about.
+    #[must_use]
+    pub fn blaming(self, culprit: impl fmt::Display) -> Self {
+        match self {
+            Self::Failed(symptom, text) => Self::Failed(symptom, format!("{culprit} {text}")),
+            other => other,
+        }
+    }
+
+    /// Leaves a handler, whose signature has no error. The runtime gets this very value [back](Complaint::of_unwinding).
+    pub fn raise(self) -> ! {
+        std::panic::resume_unwind(Box::new(self))
+    }
+
+    /// Returns what was [raised](Complaint::raise), or else what a panic has said.
+    #[must_use]
+    pub fn of_unwinding(payload: &(dyn Any + Send)) -> Self {
+        if let Some(raised) = payload.downcast_ref::<Self>() {
+            return raised.clone();
+        }
+        let message = payload.downcast_ref::<&str>().copied().or_else(|| Some(payload.downcast_ref::<String>()?));
+        Self::failure(message.unwrap_or("no message"))
+    }
+}
+
+impl fmt::Display for Complaint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Failed(_, text) => f.write_str(text),
+            Self::Refused(refusal) => refusal.fmt(f),
+            Self::Undecided(why) => write!(f, "{UNDECIDED}{why}"),
+        }
+    }
+}
+
+/// The boundary at which the error of a user's check becomes a value.
+impl From<String> for Complaint {
+    fn from(text: String) -> Self {
+        Self::parse(text)
+    }
+}
+
+/// For the released signatures, whose errors are texts.
+impl From<Complaint> for String {
+    fn from(complaint: Complaint) -> Self {
+        complaint.to_string()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_prefix_counts_only_at_the_start() {
+        for prefix in [REFUSED, UNDECIDED, HUNG] {
+            let own = format!("{prefix}why");
+            assert_ne!(Complaint::parse(own.clone()), Complaint::failure(&own));
+            assert_eq!(Complaint::parse(own.clone()).to_string(), own);
+            let quoted = format!("db printed {own}");
+            assert_eq!(Complaint::parse(quoted.clone()), Complaint::failure(quoted));
+        }
+    }
+
+    #[test]
+    fn crashes_are_alike_by_their_status_and_not_by_their_output() {
+        let crash =
+            |signal, place: &str| Symptom::Exit { status: ExitStatus::Signal(signal), reported_at: Some(place.into()) };
+        assert!(crash(6, "db.c:1").is_like(&crash(6, "db.c:2")));
+        assert!(!crash(6, "db.c:1").is_like(&crash(11, "db.c:1")));
+        assert!(!Symptom::Other.is_like(&crash(6, "db.c:1")));
+    }
+}

@@ -1,1 +1,0 @@
-../../../../python/rumormill/asyncio/_child.py

@@ -1,0 +1,1 @@
+../../../../../python/rumormill/asyncio/_legacy/__init__.py

@@ -1,0 +1,1 @@
+../../../../../python/rumormill/asyncio/_legacy/_patches.py

@@ -1,0 +1,457 @@
+//! Explains a failing run by running it again.
+//!
+//! A safety violation is reduced to the steps needed to reproduce it, and the explanation describes a replay of those.
+//! A liveness failure persists whichever step is removed, so its explanation ranks the steps of the whole run instead.
+//!
+//! It records the run as steps through the shard's observer, and replays subsets of them with their original times and
+//! random numbers. The result is plain data and a function of the settings, so a counterexample stores no schedule.
+
+mod commands;
+mod details;
+mod facts;
+mod journal;
+mod losses;
+mod narrate;
+mod output;
+mod rank;
+mod reduce;
+mod routine;
+mod script;
+mod select;
+mod story;
+mod turning_point;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use rumormill_check::workload::RECOVERS;
+use rumormill_core::explanation::{Explanation, named_peers};
+use rumormill_core::facts::Symptom;
+use rumormill_core::plan::{Fault, FileSystemModel};
+use rumormill_core::time::nanos;
+use rumormill_core::trace::{Event, EventId, Kind};
+use rumormill_core::{Instant, Outcome, Parameters};
+
+use crate::engine::{CheckedEngine, Control};
+use crate::search::liveness::is_liveness_failure;
+use crate::search::subject::{
+    self, Purpose, Subject, advance, advance_within, guarded, with_grace, with_grace_to_repeat,
+};
+use crate::search::{Case, Counterexample, GRACE, Search, rounds};
+use crate::shard::activity::activity_of;
+use crate::{Report, Settings, catch_panic};
+use details::Describer;
+use facts::Facts;
+use journal::{Input, Journal, Step};
+use script::Matching;
+use select::best;
+
+/// The maximum number of steps in an explanation.
+const STEPS_MAX: usize = 40;
+
+/// The maximum number of peers whose final states are shown.
+const PEERS_MAX: usize = 7;
+
+/// Only runs of up to this many activations are reduced to their necessary steps.
+const REDUCED_MAX: u64 = 50_000;
+
+/// The maximum number of consecutive steps that are described and ranked.
+const DESCRIBED_MAX: usize = 5_000;
+
+/// The same for machines, most of whose steps are their kernels'.
+const MACHINE_STEPS_MAX: usize = 20_000;
+
+/// The number of steps at the end of a longer run in which a cycle is looked for.
+const END_STEPS: usize = 2_000;
+
+const INTERRUPTED: &str = "it is too long to run again after an interruption";
+
+impl Subject {
+    /// Explains why the run with these settings fails, or returns `None` if it passes. The result depends only on the
+    /// settings, unless `is_cancelled` ends the replays early.
+    ///
+    /// # Errors
+    /// When the settings are invalid, or the protocol panics outside of its handlers.
+    pub fn explain(&self, settings: &Settings, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Explanation>, String> {
+        with_explainer(self, settings, is_cancelled, |explainer| Ok(explainer.explain()?.0))
+    }
+
+    /// Like [`Subject::explain`], for a run known to fail. Errors become remarks, so the failure is still reported.
+    pub(crate) fn story(&self, settings: &Settings, is_cancelled: &dyn Fn() -> bool) -> Explanation {
+        self.explain(settings, is_cancelled)
+            .and_then(|explanation| explanation.ok_or("it passed when it ran again".into()))
+            .unwrap_or_else(|why| {
+                let mut explanation = Explanation::default();
+                explanation.remarks.push(format!("The run could not be explained: {why}"));
+                explanation
+            })
+    }
+
+    /// Replays the explained execution with `corrected` parameters, and returns the peer and event of the first
+    /// activation that behaves differently. Used to test explanations.
+    #[doc(hidden)]
+    pub fn first_difference(&self, settings: &Settings, corrected: Parameters) -> Option<(u32, EventId)> {
+        let corrected = Settings { parameters: corrected, ..settings.clone() };
+        let compare = |explainer: &Explainer<'_>| {
+            let steps = explainer.explain()?.1.journal.steps;
+            let [one, other] =
+                [settings, &corrected].map(|settings| explainer.replay(settings, &steps, Matching::Exact, true));
+            let (one, other) = one.zip(other).map(|both| (both.0.journal, both.1.journal)).unwrap_or_default();
+            Ok(steps.into_iter().find(|step| one.details.get(&step.id) != other.details.get(&step.id)))
+        };
+        with_explainer(self, settings, &|| false, compare).ok()??.map(|step| (step.peer, step.event))
+    }
+}
+
+/// Simulates the run once and, if it fails, calls `then` with an explainer for it.
+fn with_explainer<T>(
+    subject: &Subject,
+    settings: &Settings,
+    is_cancelled: &dyn Fn() -> bool,
+    then: impl FnOnce(&Explainer<'_>) -> Result<T, String>,
+) -> Result<Option<T>, String> {
+    guarded(|| {
+        let mut run = subject.start(settings, Purpose::Audit)?;
+        run.shards.iter_mut().for_each(|shard| shard.activity = Some(Box::default()));
+        advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace_to_repeat(subject, is_cancelled))
+            .ok_or(INTERRUPTED)?;
+        let omitted = activity_of(&run.shards, false).omitted.into_iter().collect();
+        let report = run.report();
+        let concrete = &Settings { plan: run.concrete_plan(), ..settings.clone() };
+        let settings = &Settings { plan: run.scripted_plan(), ..settings.clone() };
+        drop(run);
+        let fails = report.outcome != Outcome::Completed;
+        fails.then(|| then(&Explainer { subject, settings, concrete, report, omitted, is_cancelled })).transpose()
+    })
+}
+
+/// How many events a replay may have, beyond ten times those of the failing run.
+const CONTINUED_MAX: u64 = 10_000;
+
+/// Explains one failing run. Its plan is concrete and sorted by time, so plan and timeline indices are the same.
+struct Explainer<'a> {
+    subject: &'a Subject,
+    /// The settings with the calls of the final reads as requests.
+    settings: &'a Settings,
+    /// The settings for runs with other faults, whose final reads differ.
+    concrete: &'a Settings,
+    report: Report,
+    /// What the simulated Linux has ignored or declined in the run.
+    omitted: Vec<String>,
+    is_cancelled: &'a dyn Fn() -> bool,
+}
+
+struct Recorded {
+    engine: Box<CheckedEngine>,
+    journal: Journal,
+    /// Empty for a replay.
+    facts: Facts,
+    report: Report,
+}
+
+impl Recorded {
+    fn new(mut engine: Box<CheckedEngine>) -> Self {
+        let journal = Journal::of(&mut engine).map(std::mem::take).unwrap_or_default();
+        Self { report: engine.report(), engine, journal, facts: Facts::default() }
+    }
+}
+
+impl Explainer<'_> {
+    /// Returns the explanation, and the execution that it describes.
+    fn explain(&self) -> Result<(Explanation, Recorded), String> {
+        let report = &self.report;
+        let violation = self.report.violations.first();
+        let is_at_end = self.is_at_end();
+        let has_machines = self.subject.hides_idle_steps;
+        let described = if has_machines { MACHINE_STEPS_MAX } else { DESCRIBED_MAX };
+        // A run that fails an end-of-run check usually went wrong early, and then idled until its time limit.
+        let first = if is_at_end { 0 } else { ((report.events + report.faults) as usize).saturating_sub(described) };
+        let whole = self.record(self.settings, first..first + described, self.end(), true)?;
+        let text = report.failure_text();
+        let mut peers = self.named_peers(&whole);
+        // Reducing a run of machines can use up all the time, and their story needs the passing run more.
+        let faults = Vec::from_iter(whole.journal.steps.iter().filter(|step| step.peer == 0).copied());
+        let without_fault = has_machines.then(|| turning_point::find(self, &whole, &faults)).flatten();
+        // Do not reduce a run whose program hung, because every replay would wait for the timeout. Nor one
+        // that has too many events, of which none can go. And a program's assertion may be false for any missing step.
+        let needed = match violation.is_some()
+            && !self.is_of_assertion()
+            && !matches!(report.symptom(), Symptom::Hang | Symptom::EventLimit)
+            && report.events.max(report.messages.sent) <= REDUCED_MAX
+            && !(self.is_cancelled)()
+        {
+            true => (self.record(self.settings, 0..usize::MAX, self.end(), false).ok())
+                .and_then(|all| reduce::reduce(self, &all.journal.steps)),
+            false => None,
+        };
+        let reduced = (needed.as_ref())
+            .filter(|steps| !is_at_end || self.is_permanent(steps, &whole.journal))
+            .and_then(|steps| self.replay(self.settings, steps, Matching::Exact, true))
+            .filter(|replay| self.is_same_failure(replay));
+        let told = reduced.as_ref().unwrap_or(&whole);
+
+        let needed = needed.iter().flatten().filter(|step| !step.is_lifecycle()).map(|step| step.id).collect();
+        let mut targeted = &self.targeted(&whole.journal) | &self.cited(&whole);
+        let turning_fault = without_fault.as_ref().and_then(|point| point.step);
+        targeted.extend(turning_fault.iter().flat_map(|fault| self.interrupted(&whole.journal, fault)));
+        let mut clues = rank::Clues {
+            text,
+            peers: &peers,
+            needed: &needed,
+            targeted: &targeted,
+            passing: None,
+            ends_with_violation: !is_at_end || reduced.is_some(),
+        };
+        let mut candidates = self.candidates(&told.journal, &peers);
+        let total = whole.journal.count;
+        let count = candidates.len();
+        let folded = self.fold(&whole.journal, &targeted, &mut candidates);
+        let turning_point =
+            without_fault.or_else(|| turning_point::find(self, &whole, &best(&told.journal, &candidates, &clues)));
+        clues.passing = turning_point.as_ref().map(|point| &point.passing.journal);
+
+        let mut explanation = Explanation::default();
+        explanation.is_sufficient = reduced.is_some() && candidates.len() <= STEPS_MAX;
+        let mut shown =
+            if candidates.len() <= STEPS_MAX { candidates } else { best(&told.journal, &candidates, &clues) };
+        peers.extend(
+            whole.facts.operations.values().filter_map(|operation| operation.reply.as_ref()).map(|reply| reply.peer),
+        );
+        select::add_named(&told.journal, &peers, &mut shown);
+        if reduced.is_some() {
+            self.add_context(&whole.journal, &mut shown);
+        }
+        // Never show a per-message fault as a step, because it may be scheduled long before the message it affects.
+        let all = self.candidates(&whole.journal, &peers);
+        let turning_step = turning_point.as_ref().and_then(|point| self.shown_as(&point.step?, &all));
+        shown.extend(turning_step.filter(|step| step.peer == 0 && shown.len() < STEPS_MAX));
+        shown.sort_by_key(|step| step.id);
+        shown.dedup_by_key(|step| step.id);
+        let replayed = format!(
+            "A replay of only {} of the run's {total} steps ends in the same violation",
+            count.max(shown.len())
+        );
+        let is_complete = all.iter().all(|step| shown.iter().any(|other| other.id == step.id));
+        explanation.method = match reduced {
+            _ if is_complete && total <= described => "The run's steps:".into(),
+            Some(_) if explanation.is_sufficient && folded.is_none() => format!("{replayed}:"),
+            Some(_) => format!("{replayed}. The {} most notable:", shown.len()),
+            None => format!("The {} most notable of the run's {total} steps:", shown.len()),
+        };
+        if reduced.is_some() && !is_complete {
+            explanation
+                .remarks
+                .push("Messages and states are those of the replay, and can differ from the whole run's.".into());
+        } else if reduced.is_none() && total > described {
+            let part = if is_at_end { "first" } else { "last" };
+            explanation.remarks.push(format!("Only the {part} {described} steps were considered."));
+        }
+        explanation.remarks.extend(folded);
+        let passing = turning_point.as_ref().map(|point| &point.passing.facts.output);
+        explanation.steps = shown.iter().map(|step| narrate::narrate(told, &whole, passing, &shown, step)).collect();
+        if shown.iter().any(|step| narrate::has_marks(told, passing, step)) {
+            explanation.remarks.push("! marks a note that its peer lacks in the passing run, numbers aside.".into());
+        }
+        explanation.names.clone_from(&whole.facts.names);
+        explanation.story = story::tell(self, &whole, turning_point.as_ref());
+        if self.never_recovers() || is_at_end && reduced.is_none() && whole.facts.operations.is_empty() {
+            explanation.cycle = self.cycle(&whole, &peers);
+        }
+        match &turning_point {
+            Some(point) => {
+                explanation.turning_point = point.describe(&whole);
+                explanation.turning_step = shown
+                    .iter()
+                    .position(|step| turning_step.map_or(step.time >= point.time, |turning| step.id >= turning.id));
+            }
+            None => explanation
+                .turning_point
+                .push("No turning point: none of the similar runs that were tried passes.".into()),
+        }
+        explanation.remarks.extend(self.remark_on_file_system());
+        if !self.omitted.is_empty() {
+            explanation.remarks.push(format!("Before the failure, the simulated Linux {}.", self.omitted.join(", ")));
+        }
+        if whole.report.digest != report.digest {
+            explanation.remarks.push("Two runs with these settings differ, so the steps may not be those of the failure. Is the protocol deterministic?".into());
+        }
+        let mut involved = BTreeSet::new();
+        for peer in peers.into_iter().chain(shown.iter().rev().map(|step| step.peer).filter(|&peer| peer > 0)) {
+            involved.extend((involved.len() < PEERS_MAX).then_some(peer));
+        }
+        explanation.peers = involved.into_iter().collect();
+        narrate::add_states(told, &mut explanation);
+        Ok((explanation, reduced.unwrap_or(whole)))
+    }
+
+    /// Whether the failure was detected only at the end of the run.
+    fn is_at_end(&self) -> bool {
+        self.report
+            .violations
+            .first()
+            .map_or(self.report.outcome == Outcome::TimeLimit, |violation| violation.event.is_none())
+    }
+
+    fn is_of_assertion(&self) -> bool {
+        matches!(self.report.symptom(), Symptom::Assertion { .. })
+    }
+
+    fn never_recovers(&self) -> bool {
+        self.report.violations.first().is_some_and(|violation| violation.property == RECOVERS)
+    }
+
+    /// Returns the peer of the violation, and those that its text has by number or by name.
+    fn named_peers(&self, whole: &Recorded) -> BTreeSet<u32> {
+        let text = self.report.failure_text();
+        let words = BTreeSet::from_iter(text.split(|letter: char| !letter.is_alphanumeric() && !"_-".contains(letter)));
+        let mut peers = named_peers(text);
+        peers.extend(whole.facts.names.iter().filter(|(_, name)| words.contains(name)).map(|(peer, _)| peer as u32));
+        peers.extend(self.report.violations.first().map(|violation| violation.peer));
+        peers.retain(|peer| (1..=self.settings.peers).contains(peer));
+        peers
+    }
+
+    /// Describes the steps that repeat at the end. If `whole` lacks the last steps, that takes another run.
+    fn cycle(&self, whole: &Recorded, named: &BTreeSet<u32>) -> Vec<String> {
+        let count = whole.journal.count;
+        let record_end = || self.record(self.settings, count.saturating_sub(END_STEPS)..count, self.end(), true);
+        let Ok(end) = (count > whole.journal.window.end).then(record_end).transpose() else { return Vec::new() };
+        let run = end.as_ref().unwrap_or(whole);
+        routine::cycle(run, &self.candidates(&run.journal, named), named, self.end())
+    }
+
+    /// For a failure with power cuts under the strict model, says whether it also occurs under the default.
+    fn remark_on_file_system(&self) -> Option<String> {
+        let mut faults = self.concrete.plan.faults.iter().map(|timed| &timed.fault);
+        let has_cuts = faults.any(|fault| matches!(fault, Fault::Crash { .. })) || self.concrete.plan.churn.is_some();
+        if !has_cuts || self.concrete.plan.file_system() != Some(FileSystemModel::Strict) {
+            return None;
+        }
+        let mut settings = self.concrete.clone();
+        for timed in &mut settings.plan.faults {
+            if let Fault::FileSystem(model) = &mut timed.fault {
+                *model = FileSystemModel::Default;
+            }
+        }
+        let mut run = self.subject.start(&settings, Purpose::Audit).ok()?;
+        advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace(self.is_cancelled))?;
+        let verdict = match run.report().outcome {
+            Outcome::Completed => "passes, so this run fails only on a file system that promises no more than POSIX",
+            _ => "fails too",
+        };
+        Some(format!("This run has the strict model of power cuts. Under the default (ext4, xfs, btrfs) it {verdict}."))
+    }
+
+    /// The time of the failure.
+    fn end(&self) -> u64 {
+        nanos(self.report.virtual_time)
+    }
+
+    fn fault(&self, step: &Step) -> Option<&Fault> {
+        let Input::Fault(index) = step.input else { return None };
+        Some(&self.settings.plan.faults.get(index)?.fault)
+    }
+
+    /// Simulates the run normally up to the time `until`, and records the steps whose indices are in `window`.
+    fn record(
+        &self,
+        settings: &Settings,
+        window: Range<usize>,
+        until: u64,
+        describe: bool,
+    ) -> Result<Recorded, String> {
+        let mut engine = self.subject.start(settings, if describe { Purpose::Record } else { Purpose::Audit })?;
+        let describer = describe.then(|| Describer::new(self.subject));
+        // The failing run must reach its end, because its final states are shown. Other runs may be cut short.
+        let events_max = (2 * self.report.events).max(window.end as u64);
+        engine.shards[0].observer = Some(Box::new(Journal::new(window, until, describer)));
+        let mut losses = BTreeMap::new();
+        let mut facts = Facts::new(self.report.symptom());
+        let mut sink = |event: &Event| {
+            facts.add(event);
+            if event.kind == Kind::Dropped && (losses.len() as u64) < REDUCED_MAX {
+                losses.extend(event.cause.map(|sent| (sent, event.text.clone())));
+            }
+        };
+        let is_over = with_grace_to_repeat(self.subject, self.is_cancelled);
+        let ended = advance_within(&mut engine, Instant::MAX, events_max, &mut sink, &is_over);
+        if ended.is_none() && engine.events() <= events_max {
+            return Err(INTERRUPTED.into());
+        }
+        facts.output.is_partial = ended.is_none();
+        let mut recorded = Recorded { facts, ..Recorded::new(engine) };
+        recorded.journal.sends.iter_mut().for_each(|(id, sent)| sent.loss = losses.remove(id));
+        Ok(recorded)
+    }
+
+    /// Executes only `steps`, and checks only the violated property.
+    fn replay(&self, settings: &Settings, steps: &[Step], matching: Matching, describe: bool) -> Option<Recorded> {
+        self.replay_then(settings, steps, matching, describe, &|run| script::finish(run, self.end()))
+    }
+
+    fn replay_then(
+        &self,
+        settings: &Settings,
+        steps: &[Step],
+        matching: Matching,
+        describe: bool,
+        finish: &dyn Fn(&mut CheckedEngine),
+    ) -> Option<Recorded> {
+        let replay = || {
+            let mut engine = self.subject.start(settings, Purpose::Record).ok()?;
+            let property = self.report.violations.first().map_or("", |violation| &violation.property);
+            self.subject.check_only(&mut engine, property, describe);
+            let journal = Journal::new(0..usize::MAX, self.end(), describe.then(|| Describer::new(self.subject)));
+            script::replay(&mut engine, journal, steps, matching)?;
+            // What follows the steps may be a message storm, which the original run was spared.
+            let shard = &mut engine.shards[0];
+            shard.event_limit = shard.event_limit.min(10 * self.report.events + CONTINUED_MAX);
+            finish(&mut engine);
+            Some(Recorded::new(engine))
+        };
+        catch_panic(replay).ok()?
+    }
+
+    /// Returns whether an end-of-run property is still violated if the run continues normally after `steps`. If not,
+    /// the reduced run fails only because steps were removed.
+    fn is_permanent(&self, steps: &[Step], whole: &Journal) -> bool {
+        let last = steps.last().map_or(0, |step| step.time);
+        let extended = self.replay_then(self.settings, steps, Matching::Exact, false, &|run| {
+            script::release(run, last, whole);
+            script::finish(run, last.saturating_add(self.end()));
+        });
+        extended.is_some_and(|run| !run.report.violations.is_empty())
+            && !is_liveness_failure(self.subject, self.settings, &self.report, self.is_cancelled)
+    }
+
+    fn is_same_failure(&self, replay: &Recorded) -> bool {
+        let [original, replayed] = [&self.report, &replay.report].map(|report| {
+            report
+                .violations
+                .first()
+                .map(|violation| (&violation.property, violation.time, violation.peer, &violation.text))
+        });
+        original == replayed && replay.journal.script.as_ref().is_some_and(|script| !script.has_diverged)
+    }
+}
+
+impl Counterexample {
+    /// Explains a failing run. The explanation gets a grace period of its own, even if `is_over` is already true.
+    pub(crate) fn explained(
+        search: &Search<'_>,
+        settings: Settings,
+        report: Report,
+        reason: String,
+        is_over: &dyn Fn() -> bool,
+    ) -> Self {
+        let is_grace_over = rounds::deadline(search, Some(GRACE));
+        let story = search.subject.story(&settings, &|| is_over() && is_grace_over());
+        let reason = match report.outcome {
+            Outcome::Violated => subject::violations(&report, &story.names),
+            _ => reason,
+        };
+        let explanation = story.lines();
+        let json = Case::json(&search.subject, &settings, &report, &reason);
+        Self { settings, report, reason, explanation, story, json, tries: 0, is_minimal: true, branched_at: None }
+    }
+}

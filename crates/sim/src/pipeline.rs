@@ -1,0 +1,60 @@
+//! A whole job: search, then shrink and explain. It runs here, or in the child process that has the protocol.
+
+mod merge;
+pub(crate) mod remote;
+
+use std::ops::RangeInclusive;
+
+use crate::exhaustive::{self, Exhaustive, Verdict};
+use crate::search::{Findings, GRACE, Part, Search, rounds};
+use remote::{Output, Task};
+
+impl Search<'_> {
+    /// Runs the search.
+    #[must_use]
+    #[inline(never)]
+    pub fn run(&self) -> Findings {
+        let is_over = rounds::deadline(self, self.time_budget);
+        if let Some(Output::Findings(findings)) = self.in_child(|| Task::Run) {
+            return *findings;
+        }
+        let part = rounds::run(self, self.seeds.clone());
+        let is_grace_over = rounds::deadline(self, Some(GRACE));
+        merge::merge(self, vec![part], &|| is_over() && is_grace_over())
+    }
+
+    /// Searches some of the seeds, without shrinking a failure.
+    #[must_use]
+    #[inline(never)]
+    pub fn run_part(&self, seeds: RangeInclusive<u64>) -> Part {
+        match self.in_child(|| Task::RunPart(seeds.clone())) {
+            Some(Output::Part(part)) => *part,
+            _ => rounds::run(self, seeds),
+        }
+    }
+
+    /// Merges partial results, which must be in seed order, and shrinks the first failure. Without branching, the
+    /// result equals that of [`Search::run`]. With branching it may differ, because parts do not share coverage.
+    #[must_use]
+    #[inline(never)]
+    pub fn merge(&self, parts: Vec<Part>) -> Findings {
+        match self.in_child(|| Task::Merge(parts.clone())) {
+            Some(Output::Findings(findings)) => *findings,
+            _ => merge::merge(self, parts, &|| self.is_cancelled()),
+        }
+    }
+}
+
+impl Exhaustive<'_> {
+    /// Runs the check.
+    ///
+    /// # Errors
+    /// When the settings are invalid, or the protocol cannot be checked exhaustively.
+    #[inline(never)]
+    pub fn run(&self) -> Result<Verdict, String> {
+        match self.search.in_child(|| Task::Exhaust(self.options.clone())) {
+            Some(Output::Verdict(verdict)) => *verdict,
+            _ => exhaustive::run(&self.search, &self.options),
+        }
+    }
+}

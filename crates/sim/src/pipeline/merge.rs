@@ -1,0 +1,58 @@
+//! Merges the parts of a search, and has its first failure shrunk and explained.
+
+use rumormill_check::workload::RECOVERS;
+use rumormill_core::coverage::Probe;
+
+use crate::evidence::{self, Summary, Witnessed};
+use crate::search::corpus::Corpus;
+use crate::search::part::{Failed, Part};
+use crate::search::{Finding, Findings, Search};
+use crate::{Digest, Settings, shrinker};
+
+pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() -> bool) -> Findings {
+    let mut parts = parts.into_iter();
+    let mut summary = Summary::default();
+    let mut witnessed = Witnessed::default();
+    let mut corpus = Corpus::default();
+    let mut failure = None;
+    let mut causes = Vec::new();
+    while (failure.is_none() || search.tries_all_seeds)
+        && let Some(part) = parts.next()
+    {
+        summary.totals().into_iter().zip(part.totals).for_each(|(sum, count)| *sum += count);
+        summary.activity.add(&part.activity);
+        witnessed.merge(part.witnessed);
+        corpus.absorb(part.covered);
+        part.causes.into_iter().for_each(|cause| cause.add_to(&mut causes));
+        failure = failure.or(part.failure);
+    }
+    let all = search.subject.names();
+    let recovers = Some(RECOVERS).filter(|name| witnessed.is_known(name) && !all.contains(name));
+    (summary.properties, summary.vacuous) =
+        all.iter().copied().chain(recovers).partition(|name| witnessed.is_seen(name));
+    // If the protocol has its own properties, the built-in ones do not count as evidence.
+    let names = if search.subject.own.is_empty() { &all } else { &search.subject.own };
+    let has_runs = summary.seeds > 0 || witnessed.stuck.count > 0;
+    let inconclusive = (failure.is_none() && has_runs).then(|| {
+        let mut gaps = evidence::find_gaps(names, &summary, &witnessed).into_iter();
+        witnessed.stuck.gap().or_else(|| gaps.find(|why| !search.allowed.contains(&why.gap)))
+    });
+    summary.message_orders = corpus.values(0);
+    for (item, coverage) in (1..).zip(search.subject.coverage.iter()) {
+        match coverage.probe {
+            Probe::States(_) => summary.states.push((coverage.name, corpus.values(item))),
+            _ => summary.assertions.push((coverage.name, corpus.runs(item))),
+        }
+    }
+    witnessed.assertions.report_to(&mut summary);
+    let finding = failure.and_then(|failure| match failure {
+        Failed::Run(run) => {
+            let community = search.settings_of(run.settings.seed).community;
+            let settings = Settings { threads: 1, community, ..run.settings };
+            shrinker::confirm(search, settings, Digest(run.digest), summary.events, run.branched_at, is_over)
+        }
+        Failed::Nondeterminism { seed, text } => Some(Finding::Nondeterminism { seed, text }),
+        Failed::Invalid { seed, text } | Failed::Stuck { seed, text, .. } => Some(Finding::Invalid { seed, text }),
+    });
+    Findings { summary, finding, causes, inconclusive: inconclusive.flatten(), is_cancelled: search.is_cancelled() }
+}

@@ -1,0 +1,578 @@
+//! The shrinker: reduces a failing run to a local minimum of peers, operations, faults, message faults and time.
+//!
+//! A candidate is accepted only if it fails in the same way, recovers from every fault that the original recovers from,
+//! and is still live without faults. This ensures that the shrunk run passes once the protocol is fixed.
+
+mod assertions;
+mod calls;
+mod coarse;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use rumormill_core::facts::{HostCommand, Symptom};
+use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Peers, Plan, Timed};
+use rumormill_core::{Instant, Outcome};
+
+use crate::director::Style;
+use crate::engine::{CheckedEngine, Control};
+use crate::recoveries::{ActiveFault, is_input, is_recovery, remove_redundant_recoveries};
+use crate::search::corpus::Reseeding;
+use crate::search::jobs::reseed;
+use crate::search::liveness::{is_liveness_failure, without_faults};
+use crate::search::subject::{Purpose, advance, guarded, reason, with_grace};
+use crate::search::{Counterexample, Finding, Progress, Search};
+use crate::{Digest, Report, Settings, lighter_plans};
+
+/// The maximum number of runs that shrinking tries. With long runs, the event budget is exhausted first.
+pub const SHRINK_TRIES_MAX: u32 = 10_000;
+
+/// However long a run of hosts is, it takes at most this part of the budget. The first cuts alone need about twenty tries.
+const HOST_TRIES_MIN: u64 = 40;
+
+/// The bounds of the event budget for reproducing the failure with smaller settings.
+const RETRY_EVENTS: (u64, u64) = (50_000, 1_000_000);
+
+/// Peer selections up to this size are expanded to explicit peer numbers.
+const NAMED_MAX: usize = 16;
+
+/// The maximum number of per-message faults that may replace the random losses, delays and duplicates.
+const ITEMIZED_MAX: usize = 5_000;
+
+/// Per-message delays that replace random latencies are abandoned if more than this many survive the first pass.
+const DELAYS_MAX: usize = 100;
+
+/// If the violation occurs within this many events, the shrinker does not look for an earlier one.
+const SHORT_RUN: u64 = 100;
+
+/// If a search of hosts has needed this many runs, shrinking cannot afford to find the failure anew.
+const RARE_RUNS: u64 = 3;
+
+/// Nor can it if one run has more events than this.
+const LONG_RUN: u64 = 10_000;
+
+const MILLISECOND: Duration = Duration::from_millis(1);
+
+/// Checks that a failure replays from its concrete plan, then shrinks and explains it. `events` is the cost of the
+/// search so far, which sets the budget for retrying with fewer peers.
+pub(crate) fn confirm(
+    search: &Search<'_>,
+    settings: Settings,
+    digest: Digest,
+    events: u64,
+    branched_at: Option<Duration>,
+    is_cancelled: &dyn Fn() -> bool,
+) -> Option<Finding> {
+    debug_assert!(!settings.plan.is_adaptive(), "only a concrete plan is shrunk");
+    let seed = settings.seed;
+    let subject = &search.subject;
+    let found = guarded(|| {
+        let mut run = subject.start_cold(&settings, Purpose::Audit)?;
+        // The time budget does not end this run, because the search would then pass although it has found a failure.
+        if advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace(&|| search.is_cancelled())).is_none() {
+            return Ok(None);
+        }
+        let report = run.report();
+        if let Some(why) = report.refusal() {
+            return Err(why.into());
+        }
+        if report.digest != digest || report.outcome == Outcome::Completed {
+            return Ok(Some(Finding::Nondeterminism { seed, text: subject.describe_nondeterminism(&settings) }));
+        }
+        (search.progress)(Progress::Shrinking { tries: 0, settings: &settings, report: &report });
+        let active = remove_redundant_recoveries(&mut settings.clone());
+        let mut shrinker = Shrinker {
+            search,
+            is_cancelled,
+            purpose: Purpose::Check,
+            property: report.violations.first().map(|violation| violation.property.clone()),
+            adaptive: Settings { parameters: settings.parameters.clone(), ..search.settings_of(seed) },
+            is_liveness: is_liveness_failure(subject, &settings, &report, is_cancelled),
+            best: settings,
+            report,
+            reason: reason(&run),
+            unapplied: run.unapplied_faults(),
+            active,
+            needs_liveness: false,
+            style: if branched_at == Some(Duration::ZERO) { Style::Episodes } else { Style::Independent },
+            tries: 0,
+            events: 0,
+            budget: subject.shrink_budget / 4 * 3,
+        };
+        drop(run);
+        shrinker.shrink(events);
+        let is_minimal = !shrinker.is_exhausted();
+        let Shrinker { best: settings, report, reason, tries, .. } = shrinker;
+        debug_assert_ne!(report.outcome, Outcome::Completed, "shrinking keeps the failure");
+        debug_assert!(!settings.plan.is_adaptive(), "a counterexample replays without a nemesis");
+        if subject.reuses_work() && report.digest != digest && !repeats_cold(search, &settings, &report)? {
+            return Ok(Some(Finding::Nondeterminism { seed, text: subject.describe_nondeterminism(&settings) }));
+        }
+        let found = Counterexample::explained(search, settings, report, reason, is_cancelled);
+        Ok(Some(Finding::Counterexample(Counterexample { tries, is_minimal, branched_at, ..found }.into())))
+    });
+    found.unwrap_or_else(|text| Some(Finding::Invalid { seed, text }))
+}
+
+/// Checks that the run which will be saved owes nothing to earlier ones, unless the search is cancelled.
+fn repeats_cold(search: &Search<'_>, settings: &Settings, report: &Report) -> Result<bool, String> {
+    let mut run = search.subject.start_cold(settings, Purpose::Audit)?;
+    let is_cancelled = advance(&mut run, Instant::MAX, &mut |_| {}, &|| search.is_cancelled()).is_none();
+    let cold = run.report();
+    cold.refusal().map_or(Ok(is_cancelled || cold.digest == report.digest), |why| Err(why.into()))
+}
+
+struct Shrinker<'a> {
+    search: &'a Search<'a>,
+    is_cancelled: &'a dyn Fn() -> bool,
+    purpose: Purpose,
+    /// The property that must stay violated, if the outcome is a violation.
+    property: Option<String>,
+    /// The settings with the adaptive plan from which the best run's faults were generated.
+    adaptive: Settings,
+    best: Settings,
+    report: Report,
+    /// That of new random faults. They have episodes if the original run began with some.
+    style: Style,
+    /// A description of the best run's failure.
+    reason: String,
+    /// The entries that never happened in the last accepted run.
+    unapplied: Vec<Timed>,
+    /// The faults from which the original run does not recover.
+    active: BTreeSet<ActiveFault>,
+    /// Whether the original run satisfies liveness once its faults are removed. If so, candidates must too.
+    needs_liveness: bool,
+    /// Whether this is a liveness failure. If so, client calls and recoveries are not moved in time.
+    is_liveness: bool,
+    tries: u32,
+    /// The cost of the runs so far, and its limit. Part of the budget is reserved for `itemize`.
+    events: u64,
+    budget: u64,
+}
+
+impl Shrinker<'_> {
+    fn shrink(&mut self, search_events: u64) {
+        let original = self.best.clone();
+        if !self.run(&original, Instant::MAX, |_| {}).is_some_and(|run| self.fails(&run.report())) {
+            self.purpose = Purpose::Audit;
+        }
+        self.needs_liveness = self.is_live_without_faults(&original);
+        let has_hosts = self.search.subject.reuses_work();
+        let is_dear = self.report.events > LONG_RUN;
+        let is_rare =
+            has_hosts && !self.search.subject.has_races && (is_dear || search_events > RARE_RUNS * self.report.events);
+        if matches!(self.report.symptom(), Symptom::Assertion { .. }) {
+            self.shrink_assertion(is_rare);
+        } else if is_rare {
+            // A smaller search than the one that has found it would only use up the few tries.
+            if !is_dear && search_events <= RETRY_EVENTS.0 {
+                self.retry_smaller(RETRY_EVENTS.0);
+            }
+        } else if !(has_hosts && self.retry_with_few_calls()) {
+            self.retry_smaller(search_events.clamp(RETRY_EVENTS.0, RETRY_EVENTS.1));
+            self.retry_earlier();
+        }
+        if has_hosts {
+            self.shrink_coarsely();
+        }
+        // Remove peers first: the failure is most likely to persist while all faults are still present.
+        self.reduce_size();
+        self.repeat_steps();
+        self.budget = self.search.subject.shrink_budget;
+        self.itemize(None);
+        self.repeat_steps();
+        // Without random conditions this succeeds only if no delay is left, which runs of processes are too dear to try.
+        let is_promising = has_rates(&self.best.plan) || !self.search.subject.reuses_work();
+        if let Latency::Uniform { min, .. } = self.best.plan.network.latency
+            && is_promising
+        {
+            self.itemize(Some(min));
+        }
+    }
+
+    fn repeat_steps(&mut self) {
+        while self.remove_faults()
+            | self.narrow_final_reads()
+            | self.reduce_size()
+            | self.simplify_network()
+            | self.weaken_faults()
+            || !self.is_liveness && self.shorten_gaps()
+        {}
+    }
+
+    fn is_exhausted(&self) -> bool {
+        self.tries >= SHRINK_TRIES_MAX || self.events >= self.budget || (self.is_cancelled)()
+    }
+
+    /// Runs a simulation up to `until`. Returns `None` if the settings are invalid or the budget is spent.
+    fn run(
+        &mut self,
+        settings: &Settings,
+        until: Instant,
+        prepare: impl FnOnce(&mut CheckedEngine),
+    ) -> Option<Box<CheckedEngine>> {
+        if self.is_exhausted() {
+            return None;
+        }
+        self.tries += 1;
+        let run = guarded(|| {
+            let mut run = self.search.subject.start(settings, self.purpose)?;
+            prepare(&mut run);
+            Ok(advance(&mut run, until, &mut |_| {}, self.is_cancelled).map(|()| run))
+        });
+        run.ok().flatten().inspect(|run| self.events += self.charge_for(&run.report()))
+    }
+
+    fn charge_for(&self, report: &Report) -> u64 {
+        let subject = &self.search.subject;
+        let cost = (subject.cost)(report);
+        if subject.reuses_work() { cost.min(subject.shrink_budget / HOST_TRIES_MIN) } else { cost }
+    }
+
+    /// Returns the time at which to stop a candidate, because a later violation would not improve on the best run.
+    fn horizon(&self) -> Instant {
+        let violation = self.report.violations.first().filter(|violation| violation.event.is_some());
+        violation.map_or(Instant::MAX, |violation| violation.time + self.report.virtual_time / 4 + 100 * MILLISECOND)
+    }
+
+    fn fails(&self, report: &Report) -> bool {
+        let mut violated = report.violations.iter().map(|violation| &violation.property);
+        report.outcome == self.report.outcome
+            && report.refusal().is_none()
+            && report.symptom().is_like(self.report.symptom())
+            && self.property.as_ref().is_none_or(|wanted| violated.any(|name| name == wanted))
+    }
+
+    /// Returns whether the violated property may be an aggregate over all calls, such as "most calls succeed". Even a
+    /// correct protocol violates such a property if shrinking keeps only the calls made during a fault.
+    fn depends_on_all_calls(&self, report: &Report) -> bool {
+        let Some(property) = &self.property else { return false };
+        let cites_no_call = report.symptom_of(property).is_some_and(|symptom| symptom.cited().is_empty());
+        self.is_liveness && self.search.subject.reads_trace(property) && cites_no_call
+    }
+
+    fn is_live_without_faults(&mut self, settings: &Settings) -> bool {
+        let fault_free = without_faults(settings);
+        self.run(&fault_free, Instant::MAX, |_| {})
+            .is_some_and(|run| !self.search.subject.lacks_liveness(&run.report()))
+    }
+
+    /// Runs a candidate, and accepts it as the new best if it reproduces the failure.
+    fn attempt(&mut self, mut candidate: Settings) -> bool {
+        candidate.plan.faults.sort_by_key(|timed| timed.at);
+        if !remove_redundant_recoveries(&mut candidate).is_subset(&self.active) || candidate == self.best {
+            return false;
+        }
+        let until = if candidate.peers < self.best.peers { Instant::MAX } else { self.horizon() };
+        let run = self.run(&candidate, until, |_| {});
+        let Some(run) = run else { return false };
+        let report = run.report();
+        let reason = reason(&run);
+        let unapplied = run.unapplied_faults();
+        // Hosts that were ready later than before have delayed the entries.
+        if ready_at(&candidate.plan).is_some() {
+            candidate.plan = run.concrete_plan();
+        }
+        drop(run);
+        let inputs = |settings: &Settings| settings.plan.faults.iter().filter(|timed| is_input(&timed.fault)).count();
+        let has_other_input = inputs(&candidate) != inputs(&self.best) || candidate.parameters != self.best.parameters;
+        let is_kept = self.fails(&report)
+            && (inputs(&candidate) == inputs(&self.best) || !self.depends_on_all_calls(&report))
+            && (!has_other_input || !self.needs_liveness || self.is_live_without_faults(&candidate));
+        if is_kept {
+            self.best = candidate;
+            self.report = report;
+            self.reason = reason;
+            self.unapplied = unapplied;
+        }
+        (self.search.progress)(Progress::Shrinking { tries: self.tries, settings: &self.best, report: &self.report });
+        is_kept
+    }
+
+    fn attempt_plan(&mut self, change: impl FnOnce(&mut Plan)) -> bool {
+        let mut candidate = self.best.clone();
+        change(&mut candidate.plan);
+        self.attempt(candidate)
+    }
+
+    /// Searches for the failure with fewer peers and new random faults, since the original faults rarely reproduce it.
+    fn retry_smaller(&mut self, events: u64) {
+        'smaller: while self.adaptive.plan.is_adaptive() && self.events < self.search.subject.shrink_budget / 4 {
+            let peers = self.adaptive.peers;
+            for mut smaller in (self.search.smaller)(&self.adaptive).into_iter().filter(|smaller| smaller.peers < peers)
+            {
+                restrict(&mut smaller);
+                let events = self.events + events;
+                let tries = self.tries + SHRINK_TRIES_MAX / 20;
+                while self.events < events && self.tries < tries {
+                    let reseeding = Reseeding { time: 0, seed: self.tries.into(), focus: None, style: self.style };
+                    let Some(run) = self.run(&smaller, Instant::MAX, |run| reseed(run, &reseeding)) else { break };
+                    if self.fails(&run.report()) {
+                        if !self.attempt(Settings { plan: run.concrete_plan(), ..smaller.clone() }) {
+                            break;
+                        }
+                        self.adaptive = smaller;
+                        continue 'smaller;
+                    }
+                }
+            }
+            return;
+        }
+    }
+
+    /// Searches for an earlier occurrence of the same violation, with new random faults. A late violation shrinks
+    /// poorly, because removing an early fault changes everything after it.
+    fn retry_earlier(&mut self) {
+        let budget = self.events + self.budget / 4;
+        let tries = self.tries + SHRINK_TRIES_MAX / 10;
+        let settings = self.adaptive.clone();
+        let is_late = |shrinker: &Self| shrinker.horizon() < Instant::MAX && shrinker.report.events > SHORT_RUN;
+        while settings.plan.is_adaptive() && is_late(self) && self.events < budget && self.tries < tries {
+            let reseeding = Reseeding { time: 0, seed: self.tries.into(), focus: None, style: self.style };
+            let until = Instant::ZERO + self.report.virtual_time / 4 * 3;
+            let Some(run) = self.run(&settings, until, |run| reseed(run, &reseeding)) else { break };
+            if self.fails(&run.report()) {
+                self.attempt(Settings { plan: run.concrete_plan(), ..settings.clone() });
+            }
+        }
+    }
+
+    /// Replaces random and fractional peer selections with explicit peer numbers.
+    fn name_peers(&mut self) {
+        let seed = self.best.seed;
+        let count = self.best.peers;
+        self.attempt_plan(|plan| {
+            for peers in plan.faults.iter_mut().flat_map(|timed| timed.fault.peers_mut()) {
+                let numbers = peers.resolve(seed, count);
+                if *peers != Peers::All && numbers.len() <= NAMED_MAX {
+                    *peers = Peers::Numbers(numbers);
+                }
+            }
+        });
+    }
+
+    /// Delta debugging (Zeller and Hildebrandt, TSE 2002): removes ever smaller chunks of faults, along with their
+    /// recoveries, starting from the end.
+    fn remove_faults(&mut self) -> bool {
+        let removable = |plan: &Plan, with_recoveries: bool| -> Vec<usize> {
+            let is_removable = |fault: &Fault| {
+                !fault.is_scaffolding() && !is_command(fault) && (with_recoveries || !is_recovery(fault))
+            };
+            (0..plan.faults.len()).filter(|&index| is_removable(&plan.faults[index].fault)).collect()
+        };
+        let mut has_shrunk = false;
+        let mut chunk = removable(&self.best.plan, false).len().max(1);
+        while chunk > 0 {
+            let mut end = usize::MAX;
+            while end > 0 && !self.is_exhausted() {
+                let indices = removable(&self.best.plan, chunk == 1 && !self.is_liveness);
+                let last = end.min(indices.len());
+                end = last.saturating_sub(chunk);
+                has_shrunk |= self
+                    .attempt_plan(|plan| indices[end..last].iter().rev().for_each(|&at| drop(plan.faults.remove(at))));
+            }
+            chunk /= 2;
+        }
+        has_shrunk
+    }
+
+    fn reduce_size(&mut self) -> bool {
+        let mut has_shrunk = false;
+        while (self.search.smaller)(&self.best).into_iter().any(|smaller| {
+            // Existing faults may exceed a smaller cluster's fault model, for example by wiping one of only two disks.
+            let mut adaptive = Settings { peers: smaller.peers, ..self.adaptive.clone() };
+            restrict(&mut adaptive);
+            if smaller.plan.is_adaptive() && nemeses(&smaller.plan).ne(nemeses(&adaptive.plan)) {
+                return false;
+            }
+            let mut candidate = Settings { plan: self.best.plan.clone(), ..smaller };
+            let moved = self.with_calls_moved(&candidate);
+            restrict(&mut candidate);
+            self.attempt(candidate) || moved.is_some_and(|moved| self.attempt(moved))
+        }) {
+            has_shrunk = true;
+        }
+        self.name_peers();
+        has_shrunk
+    }
+
+    /// Tries to remove churn, remove default link conditions, or make the latency constant.
+    fn simplify_network(&mut self) -> bool {
+        let mut lighter = lighter_plans(&Plan { faults: Vec::new(), ..self.best.plan.clone() });
+        // The timeouts of hosts are set for the declared latency, so even correct ones may fail with a higher one.
+        if self.search.subject.reuses_work()
+            && let Latency::Uniform { max, .. } | Latency::Constant(max) = self.best.plan.network.latency
+        {
+            for plan in &mut lighter {
+                if let Latency::Constant(latency) = &mut plan.network.latency {
+                    *latency = max.min(*latency);
+                }
+            }
+        }
+        lighter.into_iter().any(|lighter| {
+            self.attempt_plan(|plan| {
+                plan.network = lighter.network;
+                plan.churn = lighter.churn;
+            })
+        })
+    }
+
+    /// Replaces each fault with a weaker one, where possible.
+    fn weaken_faults(&mut self) -> bool {
+        let mut has_shrunk = false;
+        let mut index = 0;
+        while let Some(timed) = self.best.plan.faults.get(index) {
+            let weaker = weaker(&timed.fault, self.best.peers);
+            let is_weakened =
+                weaker.into_iter().any(|fault| self.attempt_plan(|plan| plan.faults[index].fault = fault));
+            has_shrunk |= is_weakened;
+            if !is_weakened {
+                index += 1;
+            }
+        }
+        has_shrunk
+    }
+
+    /// Shortens the gaps between faults, except for the settling time before a wait. No fault moves before the original
+    /// plan's first fault, which preserves the protocol's startup time.
+    fn shorten_gaps(&mut self) -> bool {
+        // A command needs the time that the plan has given it.
+        if self.best.plan.faults.iter().any(|timed| is_command(&timed.fault)) {
+            return false;
+        }
+        let planned = self.adaptive.plan.faults.iter().filter(|timed| !is_input(&timed.fault));
+        let delay = ready_at(&self.best.plan)
+            .unwrap_or_default()
+            .saturating_sub(ready_at(&self.adaptive.plan).unwrap_or_default());
+        let earliest = planned.map(|timed| timed.at).min().unwrap_or_default() + delay;
+        let mut has_shrunk = false;
+        let mut index = 0;
+        while let Some(timed) = self.best.plan.faults.get(index) {
+            let previous =
+                index.checked_sub(1).map_or(earliest, |before| self.best.plan.faults[before].at.max(earliest));
+            let gap = timed.at.saturating_sub(previous);
+            let is_movable = !timed.fault.is_scaffolding() && gap >= 2 * MILLISECOND;
+            let mut shifts = [gap.saturating_sub(MILLISECOND), gap / 2].into_iter().filter(|_| is_movable);
+            let is_moved = shifts.any(|shift| {
+                let best = self.best.clone();
+                let report = self.report.clone();
+                let reason = self.reason.clone();
+                let is_kept =
+                    self.attempt_plan(|plan| plan.faults[index..].iter_mut().for_each(|timed| timed.at -= shift));
+                let is_sooner = self.report.virtual_time <= report.virtual_time;
+                if !is_sooner {
+                    self.best = best;
+                    self.report = report;
+                    self.reason = reason;
+                }
+                is_kept && is_sooner
+            });
+            has_shrunk |= is_moved;
+            if !is_moved {
+                index += 1;
+            }
+        }
+        has_shrunk
+    }
+
+    /// Replaces random losses, delays and duplicates with per-message faults, then shrinks them. If `latency` is given,
+    /// random latencies also become per-message delays, so they stay fixed when other messages are removed.
+    fn itemize(&mut self, latency: Option<Duration>) {
+        let best = self.best.clone();
+        let report = self.report.clone();
+        let reason = self.reason.clone();
+        let run = self.run(&best, Instant::MAX, |run| run.shards[0].itemized = Some((Vec::new(), latency)));
+        let (items, _) = run.and_then(|mut run| run.shards[0].itemized.take()).unwrap_or_default();
+        let is_itemized = (1..=ITEMIZED_MAX).contains(&items.len())
+            && self.attempt_plan(|plan| {
+                plan.network.conditions = Conditions::default();
+                latency.into_iter().for_each(|latency| plan.network.latency = Latency::Constant(latency));
+                plan.faults.retain(|timed| !is_rate(timed));
+                plan.faults.extend(items);
+            });
+        if is_itemized {
+            self.remove_faults();
+            let added = |shrinker: &Self| shrinker.best.plan.faults.len().saturating_sub(best.plan.faults.len());
+            if latency.is_some() && added(self) <= DELAYS_MAX {
+                self.repeat_steps();
+            }
+            // Keep a few delays if the plan still had random conditions. Some of their effects, such as a duplicate
+            // that overtakes its original, can be reproduced only with fixed latencies.
+            if latency.is_some() && added(self) > if has_rates(&best.plan) { DELAYS_MAX / 5 } else { 0 } {
+                self.best = best;
+                self.report = report;
+                self.reason = reason;
+            }
+        }
+    }
+}
+
+/// Returns the time from which a plan waits for its hosts, if it does.
+fn ready_at(plan: &Plan) -> Option<Duration> {
+    plan.faults.iter().find(|timed| matches!(timed.fault, Fault::AwaitReady { .. })).map(|timed| timed.at)
+}
+
+/// Whether an entry runs a command on a host. Those stay: without its backup, even a correct server restores nothing.
+fn is_command(fault: &Fault) -> bool {
+    HostCommand::of(fault).is_some()
+}
+
+fn is_rate(timed: &Timed) -> bool {
+    matches!(timed.fault, Fault::Link { .. } | Fault::Conditions(_))
+}
+
+fn has_rates(plan: &Plan) -> bool {
+    plan.network.conditions != Conditions::default() || plan.faults.iter().any(is_rate)
+}
+
+fn nemeses(plan: &Plan) -> impl Iterator<Item = &Fault> {
+    plan.faults.iter().map(|timed| &timed.fault).filter(|fault| matches!(fault, Fault::Nemesis(_)))
+}
+
+/// Removes nonexistent peers from the plan, and drops faults that are left without a target.
+fn restrict(settings: &mut Settings) {
+    settings.plan.faults.retain_mut(|timed| {
+        let is_nemesis = matches!(timed.fault, Fault::Nemesis(_));
+        timed.fault.peers_mut().into_iter().all(|peers| {
+            let Peers::Numbers(numbers) = peers else { return true };
+            numbers.retain(|&number| number <= settings.peers);
+            is_nemesis || !numbers.is_empty()
+        })
+    });
+}
+
+/// Returns variants of a fault with one peer fewer, half its duration, or an intact disk.
+fn weaker(fault: &Fault, peers: u32) -> Vec<Fault> {
+    let mut variants = Vec::new();
+    let is_fixed =
+        matches!(fault, Fault::Partition { .. } | Fault::Link { .. } | Fault::FinalReads(_) | Fault::AwaitReady { .. });
+    for (place, selection) in fault.peers().into_iter().enumerate().filter(|_| !is_fixed && !is_recovery(fault)) {
+        let numbers = match selection {
+            Peers::Numbers(numbers) if numbers.len() > 1 => numbers.clone(),
+            Peers::All if peers as usize <= NAMED_MAX && !is_input(fault) && peers > 1 => (1..=peers).collect(),
+            _ => continue,
+        };
+        let singles = numbers.iter().map(|&number| vec![number]);
+        let rests = numbers.iter().map(|number| numbers.iter().copied().filter(|other| other != number).collect());
+        for fewer in singles.chain(rests.filter(|_| *selection != Peers::All && numbers.len() > 2)) {
+            let mut variant = fault.clone();
+            *variant.peers_mut()[place] = Peers::Numbers(fewer);
+            variants.push(variant);
+        }
+    }
+    let mut variant = fault.clone();
+    match &mut variant {
+        Fault::Restart { disk, .. } => *disk = DiskFate::Kept,
+        Fault::Intercept {
+            action:
+                Intercept::DelayNext(span)
+                | Intercept::DuplicateNext(span)
+                | Intercept::DropFor(span)
+                | Intercept::HoldFor(span),
+            ..
+        } if *span >= 2 * MILLISECOND => *span = Duration::from_millis(span.as_millis() as u64 / 2),
+        _ => {}
+    }
+    variants.extend(Some(variant).filter(|variant| variant != fault));
+    variants
+}

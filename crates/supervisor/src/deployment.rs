@@ -1,0 +1,313 @@
+//! The commands, files and environments of an experiment's hosts.
+
+pub(crate) mod accounts;
+pub(crate) mod container;
+pub(crate) mod copies;
+pub(crate) mod declared;
+pub(crate) mod environment;
+pub(crate) mod etc;
+mod host;
+pub(crate) mod nodes;
+mod own_tests;
+pub(crate) mod placeholders;
+pub(crate) mod policy;
+pub(crate) mod root;
+pub(crate) mod test_templates;
+pub(crate) mod waits;
+pub(crate) mod workload;
+
+use std::collections::BTreeMap;
+use std::io::Read;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use rumormill_core::coverage::hash;
+use rumormill_core::plan::Hazards;
+use rumormill_core::{ParameterError, Parameters};
+use rumormill_kernel::net::Addresses;
+
+use crate::reuse::memo::Memo;
+use crate::runner::Runners;
+use crate::{Code, Config, Environment, OpenImage, SNAPSHOT_BYTES, lock};
+use copies::Copies;
+use declared::{Declared, Servers};
+use nodes::NodeTest;
+use own_tests::OwnTests;
+use workload::Workload;
+
+pub(crate) use host::HostSpec;
+
+/// The variable that names the [tactics](rumormill_core::plan::Tactic) to leave out.
+const WITHOUT: &str = "RUMORMILL_SEARCH_WITHOUT";
+
+/// The programs of an experiment.
+pub struct Deployment {
+    declared: Vec<Declared>,
+    folder: PathBuf,
+    inherited: Environment,
+    addresses: Addresses,
+    pub(crate) own_tests: OwnTests,
+    pub(crate) workload: Option<Workload>,
+    pub(crate) nodes: Option<Box<dyn NodeTest>>,
+    pub(crate) code: Option<Arc<Code>>,
+    pub(crate) has_power_cuts: bool,
+    /// Set for servers, at whose sites a nemesis aims.
+    pub(crate) hazards: Option<Hazards>,
+    /// Whether each read, write and sync of a server is a fault point.
+    has_disk_errors: bool,
+    /// The CPU time after which a thread that makes no system call is in an endless loop.
+    pub(crate) timeout: Duration,
+    pub(crate) memo: Arc<Memo>,
+    pub(crate) runners: Runners,
+    /// Whether its supervisor leaves the cores to others.
+    pub(crate) is_mostly_idle: bool,
+}
+
+impl Deployment {
+    pub(crate) fn new(declared: Vec<Declared>, folder: &Path, timeout: Duration) -> Self {
+        Self {
+            addresses: Addresses::new(&Vec::from_iter(declared.iter().map(|host| host.address))),
+            own_tests: OwnTests::default(),
+            declared,
+            folder: folder.into(),
+            inherited: Environment::current(),
+            workload: None,
+            nodes: None,
+            code: None,
+            has_power_cuts: false,
+            hazards: None,
+            has_disk_errors: false,
+            timeout,
+            memo: Arc::new(Memo::new(SNAPSHOT_BYTES)),
+            runners: Runners::default(),
+            is_mostly_idle: false,
+        }
+    }
+
+    /// Reads the arguments of `servers(..)`.
+    ///
+    /// # Errors
+    /// When the arguments are invalid, or an image cannot be opened.
+    pub fn servers(
+        arguments: serde_json::Value,
+        folder: &Path,
+        timeout: Duration,
+        open: OpenImage<'_>,
+    ) -> Result<Arc<Self>, String> {
+        let mut servers = Servers::read(arguments)?;
+        container::create_all(&mut servers.hosts, folder, open)?;
+        servers.settle_readiness()?;
+        let own_tests = OwnTests::of(&servers)?;
+        let Servers { mut hosts, workload, power_cuts, disk_errors, write_errors, damaged_files, .. } = servers;
+        for host in hosts.iter_mut().filter(|host| host.container.is_none()) {
+            host.copies =
+                Copies::read(&host.files, folder).map_err(|why| format!("the files of {}: {why}", host.name))?;
+        }
+        let workload = workload.map(|text| Workload::new(&text, folder, timeout));
+        let workload = workload.transpose().map_err(|why| format!("workload: {why}"))?;
+        let without = std::env::var(WITHOUT).unwrap_or_default().parse().map_err(|why| format!("{WITHOUT}: {why}"))?;
+        let hazards = Some(Hazards { disk_errors: disk_errors || write_errors, damaged_files, without });
+        let has_power_cuts = power_cuts.unwrap_or(true);
+        Ok(Arc::new(Self {
+            workload,
+            has_power_cuts,
+            hazards,
+            has_disk_errors: disk_errors,
+            own_tests,
+            ..Self::new(hosts, folder, timeout)
+        }))
+    }
+
+    /// Returns the programs of a test whose hosts all run this code.
+    #[must_use]
+    pub fn hosting(code: Code) -> Self {
+        let host =
+            Declared { command: code.command.clone(), environment: code.environment.clone(), ..Declared::default() };
+        let deployment = Self::new(vec![host], Path::new("/"), code.timeout);
+        Self { has_power_cuts: true, code: Some(Arc::new(code)), ..deployment }
+    }
+
+    /// Like [`Deployment::config`], for hosted code on hosts with these names.
+    ///
+    /// # Errors
+    /// When the executable is gone.
+    pub fn config_of(self: &Arc<Self>, names: &[String], has_disk_errors: bool) -> Result<Config, ParameterError> {
+        let hosts = (0..names.len()).map(|index| self.host(names, index, &Parameters::default()));
+        let hosts = hosts.map(|host| host.map(|host| HostSpec { has_disk_errors, ..host })).collect::<Result<_, _>>();
+        Ok(Config::new(Arc::clone(self), hosts.map_err(|why| ParameterError::Range { name: "protocol".into(), why })?))
+    }
+
+    /// Returns the host on which a template starts.
+    pub(crate) fn template_host(&self) -> Option<HostSpec> {
+        let host = self.code.as_ref().and_then(|_| self.host(&["template".into()], 0, &Parameters::default()).ok())?;
+        Some(HostSpec { has_jitter: false, ..host })
+    }
+
+    /// Whether any host inherits variables. One with an image does not.
+    #[must_use]
+    pub fn inherits(&self) -> bool {
+        self.declared.iter().any(|host| host.container.is_none())
+    }
+
+    /// Makes the programs inherit these variables instead of this process's.
+    pub fn inherit(&mut self, environment: Environment) {
+        self.inherited = environment;
+    }
+
+    /// Whether their workload allows stale reads until the final ones.
+    #[must_use]
+    pub fn is_eventual(&self) -> bool {
+        self.workload.as_ref().is_some_and(|workload| workload.is_eventual())
+    }
+
+    /// Whether the programs have clients, and no final reads of their own.
+    #[must_use]
+    pub fn needs_final_reads(&self) -> bool {
+        self.has_templates()
+            || self.workload.is_some()
+            || self.nodes.as_ref().is_some_and(|test| test.final_reads_at().is_none())
+    }
+
+    /// Returns the time at which [nodes](NodeTest) get the final reads of their workload, if it has any.
+    #[must_use]
+    pub fn final_reads_at(&self) -> Option<Duration> {
+        self.nodes.as_ref()?.final_reads_at()
+    }
+
+    /// Whether the hosts say when they are ready.
+    #[must_use]
+    pub fn has_readiness(&self) -> bool {
+        self.own_tests.awaits_setup == Some(true) || self.declared.iter().any(Declared::has_readiness)
+    }
+
+    /// Whether the programs are [nodes](NodeTest).
+    #[must_use]
+    pub fn are_nodes(&self) -> bool {
+        self.nodes.is_some()
+    }
+
+    /// Returns the numbers of the hosts that are clients, or of those under test.
+    #[must_use]
+    pub fn numbers(&self, are_clients: bool) -> Vec<u32> {
+        (1..)
+            .zip(&self.declared)
+            .filter(|(_, host)| if are_clients { host.client } else { host.is_under_test() })
+            .map(|(number, _)| number)
+            .collect()
+    }
+
+    /// Sets the memory for what runs leave to later ones. With 0, they reuse nothing.
+    pub fn set_snapshot_memory(&mut self, bytes: usize) {
+        self.memo = Arc::new(Memo::new(bytes));
+    }
+
+    /// Says which hosts have had to run again, because a snapshot was impossible, and why.
+    #[must_use]
+    pub fn snapshot_obstacles(&self) -> Vec<String> {
+        lock(&self.memo.obstacles)
+            .iter()
+            .map(|(host, why)| format!("{host} ran again for lack of a snapshot: {why}"))
+            .collect()
+    }
+
+    /// Returns the configuration of a run that starts all its processes.
+    ///
+    /// # Errors
+    /// When the number of peers does not fit, or a program is missing.
+    pub fn config(self: &Arc<Self>, parameters: &Parameters) -> Result<Config, ParameterError> {
+        let wrong = |name: &str, why| ParameterError::Range { name: name.into(), why };
+        let names = match (&self.nodes, parameters.peers()? as usize) {
+            (Some(settings), peers) => settings.names(peers).map_err(|why| wrong("peers", why))?,
+            (None, peers) if peers == self.declared.len() => {
+                self.declared.iter().map(|host| host.name.clone()).collect()
+            }
+            _ => return Err(wrong("peers", format!("must be the number of hosts, which is {}", self.declared.len()))),
+        };
+        let hosts =
+            (0..names.len()).map(|index| self.host(&names, index, parameters).map_err(|why| wrong("protocol", why)));
+        let mut config = Config::new(Arc::clone(self), hosts.collect::<Result<_, _>>()?);
+        if let Some(hazards) = &mut config.hazards {
+            hazards.damaged_files = parameters.flag("damaged_files").unwrap_or(hazards.damaged_files);
+            if hazards.damaged_files && self.numbers(false).len() < 3 {
+                let why = "hits only a minority, so it needs three servers; for fewer, use strike(..)";
+                return Err(wrong("damaged_files", why.into()));
+            }
+        }
+        Ok(config)
+    }
+
+    pub(crate) fn declared(&self, number: u32) -> &Declared {
+        self.declared.get(number as usize - 1).unwrap_or(&self.declared[0])
+    }
+
+    /// Returns a command as a host executes it: with its placeholders filled, and the absolute paths of real files.
+    pub(crate) fn command(&self, host: &HostSpec, words: &[String]) -> Result<Vec<String>, String> {
+        let declared = self.declared(host.number);
+        let name = &host.name;
+        let resolve = |(index, word): (usize, &String)| match (index, host.placeholders.fill(word)?) {
+            // Its kernel looks for the program in the image.
+            (_, word) if declared.container.is_some() => Ok(word),
+            (0, word) if declared.copies.contains(&word) => Ok(word),
+            (0, word) if let Some(path) = self.executable(&word) => Ok(path),
+            // The set-up may create it.
+            (0, word) if declared.setup.is_some() && word.starts_with("./") => Ok(word),
+            (0, word) => Err(format!(
+                "{name} cannot start a command, because {word} is no executable file; install it, correct its path or run chmod +x"
+            )),
+            (_, word) => Ok(self.file(declared, &word).unwrap_or(word)),
+        };
+        words.iter().enumerate().map(resolve).collect()
+    }
+
+    /// Finds a program on `PATH` or, if its name has a slash, from the experiment's folder.
+    fn executable(&self, name: &str) -> Option<String> {
+        let path = self.inherited.0.get("PATH").filter(|_| !name.contains('/'));
+        let folders = path.into_iter().flat_map(std::env::split_paths).chain([self.folder.clone()]);
+        let is_executable = |file: &PathBuf| {
+            file.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.permissions().mode() & 0o111 != 0)
+        };
+        let file = folders.map(|folder| folder.join(name)).find(is_executable)?;
+        std::path::absolute(file).ok()?.to_str().map(String::from)
+    }
+
+    /// Returns the absolute path of a real file that an argument names.
+    fn file(&self, host: &Declared, word: &str) -> Option<String> {
+        let file = self.folder.join(word);
+        // The host has its own of these, such as `/dev/stderr`.
+        let is_synthetic = ["/dev", "/proc", "/sys"].iter().any(|folder| file.starts_with(folder));
+        let is_real = file.is_file() && !is_synthetic && !host.has_file(word);
+        file.to_str().filter(|_| is_real).map(String::from)
+    }
+
+    /// Returns a hash of each executable, interpreter and file that the commands name, and each image's digest.
+    #[must_use]
+    pub fn hashes(&self) -> BTreeMap<String, String> {
+        let mut files = BTreeMap::from_iter(self.workload.as_ref().and_then(Workload::file));
+        let installed = self.declared.iter().filter(|host| host.container.is_none());
+        for (host, command) in installed.flat_map(|host| host.commands().map(move |command| (host, command))) {
+            let program = self.executable(&command[0]);
+            let interpreter = program.as_deref().and_then(interpreter_of).map(|name| (self.executable(&name), name));
+            // A wrapper names its programs among its words, or in the text of a script.
+            let words = command[1..].iter().flat_map(|word| [&**word].into_iter().chain(word.split_whitespace()));
+            let arguments = words.map(|word| (self.file(host, word).or_else(|| self.executable(word)), word.into()));
+            let all = [(program, command[0].clone())].into_iter().chain(interpreter).chain(arguments);
+            files.extend(all.filter_map(|(path, name)| Some((name, path?))));
+        }
+        let files = files.into_iter().filter_map(|(name, path)| Some((name, hash(&std::fs::read(path).ok()?))));
+        let copies = self.declared.iter().flat_map(|host| host.copies.hashes.clone());
+        let containers = self.declared.iter().filter_map(|host| host.image.as_ref().zip(host.container.as_ref()));
+        let mounted = containers.clone().flat_map(|(_, container)| container.hashes.clone());
+        let images = containers.map(|(name, container)| (format!("the image {name}"), container.image.digest.clone()));
+        files.chain(copies).chain(mounted).map(|(name, hash)| (name, format!("{hash:016x}"))).chain(images).collect()
+    }
+}
+
+/// Returns the program that a script's first line names, also through `env`.
+fn interpreter_of(script: &str) -> Option<String> {
+    let mut start = [0; 256];
+    let length = std::fs::File::open(script).ok()?.read(&mut start).ok()?;
+    let line = String::from_utf8_lossy(start[..length].strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?);
+    line.split_whitespace().find(|word| !word.ends_with("/env") && !word.starts_with('-')).map(String::from)
+}

@@ -1,0 +1,326 @@
+//! The arguments of `servers(..)` and `host(..)`, as an experiment gives them.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr};
+use std::num::NonZero;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rumormill_kernel::linux::DISK_BYTES;
+use serde::Deserialize;
+
+use super::accounts;
+use super::container::{Container, DeclaredMount};
+use super::copies::Copies;
+use super::policy::{Policy, Restart};
+
+const HOSTS_MAX: usize = 200;
+
+/// The sizes that a disk can have. The simulator keeps what is on it in memory.
+const DISK_SIZES: std::ops::RangeInclusive<u64> = 1 << 20..=1 << 40;
+
+/// Docker's defaults for a health check. Its interval is the one for a container that starts, and also our longest.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The arguments of `servers(..)`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Servers {
+    pub hosts: Vec<Declared>,
+    pub workload: Option<String>,
+    pub power_cuts: Option<bool>,
+    #[serde(default)]
+    pub disk_errors: bool,
+    #[serde(default)]
+    pub write_errors: bool,
+    #[serde(default)]
+    pub damaged_files: bool,
+    pub setup_complete: Option<bool>,
+    #[serde(default)]
+    pub skip_assertions: Vec<String>,
+    #[serde(default)]
+    pub must_reach: Vec<String>,
+}
+
+/// The arguments of `host(..)`.
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Declared {
+    pub name: String,
+    pub command: Vec<String>,
+    pub setup: Option<Vec<String>>,
+    pub ready: Option<Ready>,
+    pub after: Option<Vec<String>>,
+    pub after_start: Vec<String>,
+    pub after_exit: Vec<String>,
+    pub post_start: Vec<Vec<String>>,
+    pub files: BTreeMap<String, File>,
+    pub environment: BTreeMap<String, String>,
+    pub client: bool,
+    pub restart: Restart,
+    pub may_die: bool,
+    pub may_abort: bool,
+    pub user: Option<String>,
+    pub disk_size: Option<String>,
+    pub hostname: Option<String>,
+    pub aliases: Vec<String>,
+    pub address: Option<Ipv4Addr>,
+    pub extra_hosts: BTreeMap<String, IpAddr>,
+    pub image: Option<String>,
+    pub image_folder: Option<String>,
+    pub entrypoint: Option<Vec<String>>,
+    pub working_dir: Option<String>,
+    pub groups: Vec<String>,
+    pub stop_signal: Option<String>,
+    pub mounts: Vec<DeclaredMount>,
+    /// Whether it is a service of a Compose file, whose texts have no placeholders.
+    pub from_compose: bool,
+    /// Whether that service declares ports.
+    pub is_server: bool,
+    /// The warnings about that file.
+    pub notes: Vec<String>,
+    #[serde(skip)]
+    pub container: Option<Arc<Container>>,
+    #[serde(skip)]
+    pub probing: Option<Probing>,
+    /// The real files that `files` names.
+    #[serde(skip)]
+    pub copies: Copies,
+}
+
+/// What shows that a host is ready.
+#[derive(Clone, Hash, Deserialize)]
+#[serde(untagged, expecting = "ready must be a port, a text in a line of the output, or a command as a list")]
+pub(crate) enum Ready {
+    Port(NonZero<u16>),
+    Line(String),
+    Command(Vec<String>),
+    /// Only as declared. It then becomes a command, with a [`Probing`].
+    Check(HealthCheck),
+    /// Only as declared: whether the image's health check counts.
+    OfImage(bool),
+    /// Its command has exited with the code 0.
+    #[serde(skip)]
+    Exit,
+}
+
+/// What differs from the image's health check.
+#[derive(Clone, Default, Hash, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct HealthCheck {
+    command: Option<Vec<String>>,
+    #[serde(deserialize_with = "seconds")]
+    interval: Option<Duration>,
+    #[serde(deserialize_with = "seconds")]
+    timeout: Option<Duration>,
+}
+
+/// As for Docker, zero is the default.
+fn seconds<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Duration>, D::Error> {
+    let time = Duration::try_from_secs_f64(f64::deserialize(deserializer)?).map_err(serde::de::Error::custom)?;
+    Ok(Some(time).filter(|time| !time.is_zero()))
+}
+
+/// How a health check is made.
+#[derive(Clone, Copy, Hash)]
+pub(crate) struct Probing {
+    pub interval: Duration,
+    pub timeout: Duration,
+    /// Whether an exit with 0 counts too. A task can have the image of a server, and so its health check.
+    pub may_exit: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "each value of files must be a text or copy_of(PATH)")]
+pub(crate) enum File {
+    Text(String),
+    Copy { copy_of: String },
+}
+
+impl Servers {
+    pub fn read(arguments: serde_json::Value) -> Result<Self, String> {
+        for host in arguments["hosts"].as_array().into_iter().flatten() {
+            Declared::deserialize(host).map_err(|error| format!("servers: the host {}: {error}", host["name"]))?;
+        }
+        let mut servers: Self = serde_json::from_value(arguments).map_err(|error| format!("servers: {error}"))?;
+        let hosts = &servers.hosts;
+        if !(1..=HOSTS_MAX).contains(&hosts.len()) {
+            return Err(format!("servers needs 1 to {HOSTS_MAX} hosts, not {}", hosts.len()));
+        }
+        hosts.iter().enumerate().try_for_each(|(index, host)| host.check(&hosts[..index]))?;
+        if servers.workload.is_some() != hosts.iter().any(|host| host.client) {
+            return Err(
+                "a workload, such as \"register\", and a host with client = True need each other; add both".into()
+            );
+        }
+        servers.order_starts()?;
+        Ok(servers)
+    }
+
+    /// Decides what shows that each host is ready, once its image is known.
+    pub fn settle_readiness(&mut self) -> Result<(), String> {
+        let awaited: Vec<String> = self.hosts.iter().flat_map(|host| host.after.clone()).flatten().collect();
+        let tasks: Vec<String> = self.hosts.iter().flat_map(|host| host.after_exit.clone()).collect();
+        for host in &mut self.hosts {
+            host.ready = match host.ready.take() {
+                _ if tasks.contains(&host.name) => Some(Ready::Exit),
+                None | Some(Ready::OfImage(true)) => {
+                    host.health_check(HealthCheck::default(), !awaited.contains(&host.name))
+                }
+                Some(Ready::Check(check)) => host.health_check(check, false),
+                Some(Ready::OfImage(false)) => None,
+                other => other,
+            };
+        }
+        let healthy = self.hosts.iter().filter(|host| host.from_compose).flat_map(|host| host.after.iter().flatten());
+        let healthy = Vec::from_iter(healthy);
+        match self.hosts.iter().find(|host| host.ready.is_none() && healthy.contains(&&host.name)) {
+            Some(Declared { name, .. }) => {
+                Err(format!("a service waits for {name} to be healthy; give {name} a healthcheck"))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Lets the clients start after the servers, if any host has something to wait for.
+    fn order_starts(&mut self) -> Result<(), String> {
+        if !self.hosts.iter().any(Declared::has_readiness) && self.setup_complete != Some(true) {
+            return Ok(());
+        }
+        let servers: Vec<String> =
+            self.hosts.iter().filter(|host| host.is_under_test()).map(|host| host.name.clone()).collect();
+        for client in self.hosts.iter_mut().filter(|host| host.client) {
+            client.after.get_or_insert_with(|| servers.clone());
+        }
+        let mut waiting: BTreeMap<&str, Vec<&String>> =
+            self.hosts.iter().map(|host| (&*host.name, host.predecessors().collect())).collect();
+        for (name, others) in &waiting {
+            if let Some(unknown) = others.iter().find(|other| !waiting.contains_key(other.as_str())) {
+                return Err(format!("{name} is to start after {unknown:?}, but no host has that name"));
+            }
+        }
+        while let Some((&free, _)) =
+            waiting.iter().find(|(_, others)| others.iter().all(|other| !waiting.contains_key(other.as_str())))
+        {
+            waiting.remove(free);
+        }
+        match Vec::from_iter(waiting.into_keys()).join(", ") {
+            stuck if stuck.is_empty() => Ok(()),
+            stuck => Err(format!(
+                "{stuck} can never start, because `after` has a cycle; clients follow all servers by default"
+            )),
+        }
+    }
+}
+
+impl Declared {
+    /// Whether a nemesis hits it by default, and clients wait for it.
+    pub fn is_under_test(&self) -> bool {
+        !self.client
+    }
+
+    /// Returns which ends of its processes fail the run. That is judged before any role is asked.
+    pub fn policy(&self, is_own_judge: bool) -> Policy {
+        Policy { restart: self.restart, may_die: self.may_die, may_abort: self.may_abort, is_own_judge }
+    }
+
+    fn health_check(&mut self, check: HealthCheck, may_exit: bool) -> Option<Ready> {
+        let of_image = self
+            .container
+            .as_ref()
+            .and_then(|container| container.image.config.health_check.clone())
+            .unwrap_or_default();
+        let command = Some(check.command.unwrap_or(of_image.command)).filter(|command| !command.is_empty())?;
+        self.probing = Some(Probing {
+            interval: check.interval.or(of_image.interval).unwrap_or(CHECK_INTERVAL).min(CHECK_INTERVAL),
+            timeout: check.timeout.or(of_image.timeout).unwrap_or(CHECK_TIMEOUT).min(CHECK_TIMEOUT),
+            may_exit,
+        });
+        Some(Ready::Command(command))
+    }
+
+    /// Returns the names of the hosts for which it waits in some way.
+    pub fn predecessors(&self) -> impl Iterator<Item = &String> {
+        self.after.iter().flatten().chain(&self.after_start).chain(&self.after_exit)
+    }
+
+    pub fn hostname(&self) -> &str {
+        self.hostname.as_ref().unwrap_or(&self.name)
+    }
+
+    pub fn user(&self) -> Result<&str, String> {
+        let user = self.user.as_deref().unwrap_or(accounts::USER);
+        let is_plain = user.starts_with(|letter: char| letter.is_ascii_alphabetic() || letter == '_')
+            && user.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
+        let advice = "write \"root\", or a name of up to 32 letters, digits and '-' for the ordinary user";
+        if is_plain && user.len() <= 32 {
+            Ok(user)
+        } else {
+            Err(format!("the user {user:?} of {} is no name; {advice}", self.name))
+        }
+    }
+
+    pub fn disk_bytes(&self) -> Result<u64, String> {
+        let Some(text) = &self.disk_size else { return Ok(DISK_BYTES) };
+        let bytes =
+            text.parse().ok().map(|size: bytesize::ByteSize| size.as_u64()).filter(|bytes| DISK_SIZES.contains(bytes));
+        bytes.ok_or_else(|| format!("the disk_size {text:?} of {} must be from \"1MiB\" to \"1TiB\"", self.name))
+    }
+
+    /// Whether a plan must wait for it.
+    pub fn has_readiness(&self) -> bool {
+        let waits = self.after.is_some() || self.predecessors().next().is_some();
+        self.image.is_some() || self.setup.is_some() || self.ready.is_some() || !self.post_start.is_empty() || waits
+    }
+
+    pub fn commands(&self) -> impl Iterator<Item = &Vec<String>> {
+        let probe = if let Some(Ready::Command(probe)) = &self.ready { Some(probe) } else { None };
+        [&self.command].into_iter().chain(&self.setup).chain(probe).chain(&self.post_start)
+    }
+
+    /// Whether a relative path leads to one of its `files`.
+    pub fn has_file(&self, path: &str) -> bool {
+        self.files.contains_key(path) || self.copies.contains(path)
+    }
+
+    fn check(&self, earlier: &[Self]) -> Result<(), String> {
+        let Self { name, files, .. } = self;
+        let is_word = |name: &str| {
+            !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte))
+        };
+        let is_plain = self.from_compose && is_word(name)
+            || is_word(name) && name.starts_with(|letter: char| letter.is_ascii_alphabetic()) && !name.contains('_');
+        let mut other_names = self.hostname.iter().chain(&self.aliases).chain(self.extra_hosts.keys());
+        let needs_image = self.entrypoint.is_some()
+            || self.working_dir.is_some()
+            || self.stop_signal.is_some()
+            || !self.groups.is_empty()
+            || !self.mounts.is_empty();
+        let is_unusable = |address: &Ipv4Addr| {
+            address.is_loopback()
+                || address.is_unspecified()
+                || address.is_multicast()
+                || address.is_broadcast()
+                || earlier.iter().any(|host| host.address == Some(*address))
+        };
+        let is_taken = name == "localhost" || earlier.iter().any(|other| other.name.eq_ignore_ascii_case(name));
+        if !is_plain || is_taken || name.len() > 63 {
+            Err(format!("{name:?} is not a free host name; use up to 63 letters, digits and '-', as in \"db-1\""))
+        } else if let Some(other) = other_names.find(|other| !is_word(other)) {
+            Err(format!("{other:?} of {name} is no host name; use letters, digits, '.' and '-'"))
+        } else if let Some(address) = self.address.filter(is_unusable) {
+            Err(format!("{name} cannot have the address {address}; choose a free one, such as 172.20.0.5"))
+        } else if needs_image && self.image.is_none() {
+            Err(format!("{name} needs an image for entrypoint, working_dir, groups, stop_signal or mounts"))
+        } else if self.command.is_empty() && self.image.is_none() {
+            Err(format!("the command of {name} is empty"))
+        } else if self.commands().skip(1).any(Vec::is_empty) {
+            Err(format!("`setup` or `ready` of {name} is an empty command; leave it out"))
+        } else if let Some(path) = files.keys().find(|path| path.split('/').any(|part| ["", ".."].contains(&part))) {
+            Err(format!("the file {path:?} of {name} needs a path within its folder, such as \"conf/db.conf\""))
+        } else {
+            Ok(())
+        }
+    }
+}

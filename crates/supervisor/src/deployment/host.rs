@@ -1,0 +1,237 @@
+//! Turns a declared host into that of one run, with its placeholders filled.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::path::Path;
+use std::sync::Arc;
+
+use rumormill_core::Parameters;
+use rumormill_core::behaviour::{Behaviour, Behaviours};
+use rumormill_kernel::linux::{HOME, MachineSpec, Tenant};
+use rumormill_kernel::net::Addresses;
+
+use super::container::Container;
+use super::copies::Copies;
+use super::declared::{Declared, File, Probing, Ready};
+use super::placeholders::Placeholders;
+use super::policy::Policy;
+use super::root::Root;
+use super::{Deployment, accounts, etc};
+use crate::machine::sdk;
+
+/// The variables of every program. With several processors, Go's runtime can spin, and count its laps, until another
+/// thread acts. Java's performance counters would wake a thread twenty times a second.
+/// The leak checker of AddressSanitizer needs ptrace for itself.
+const FIXED: [(&str, &str); 4] = [
+    ("ASAN_OPTIONS", "detect_leaks=0"),
+    ("GOMAXPROCS", "1"),
+    ("PYTHONDONTWRITEBYTECODE", "1"),
+    ("JAVA_TOOL_OPTIONS", "-XX:-UsePerfData"),
+];
+
+const WITHOUT_IMAGE: [(&str, &str); 3] = [("HOME", HOME), ("LANG", "C.UTF-8"), ("TZ", "UTC")];
+
+/// The variables of hosted code are padded to this size. Their lengths would move its stack, whose address seeds some hashers.
+const ENVIRONMENT_BYTES: usize = 8 << 10;
+
+/// What a variable takes besides its name and value: a pointer, `=` and a zero.
+const VARIABLE_BYTES: usize = 10;
+
+/// Where a client finds the Python modules `rumormill.client` and `rumormill.checks`.
+const PYTHON_FOLDER: &str = "/tmp/.python";
+const PYTHON_CLIENT: &str = include_str!("../../python/client.py");
+const PYTHON_CHECKS: &str = include_str!("../../python/checks.py");
+
+/// Paths with their contents.
+type Files = Vec<(String, String)>;
+
+/// A host of a run.
+#[derive(Clone, Hash)]
+pub(crate) struct HostSpec {
+    /// Its number from 1, and how many there are.
+    pub number: u32,
+    pub hosts: u32,
+    pub name: String,
+    pub hostname: String,
+    pub addresses: Addresses,
+    pub root: Arc<Root>,
+    pub container: Option<Arc<Container>>,
+    pub command: Vec<String>,
+    pub setup: Option<Vec<String>>,
+    pub ready: Option<Ready>,
+    pub probing: Option<Probing>,
+    pub post_start: Vec<Vec<String>>,
+    /// The hosts that must be ready before its first start.
+    pub after: Vec<u32>,
+    /// Those that must only have started.
+    pub after_start: Vec<u32>,
+    pub placeholders: Placeholders,
+    pub environment: Vec<String>,
+    /// The paths and the contents of the files with which it starts.
+    pub files: Vec<(String, String)>,
+    /// Further ones, for [`Behaviour::SystemFiles`].
+    pub system_files: Vec<(String, String)>,
+    pub copies: Copies,
+    pub disk_bytes: u64,
+    pub has_disk_errors: bool,
+    pub is_root: bool,
+    pub is_client: bool,
+    pub has_jitter: bool,
+    /// Whether its random choices depend on their times, and not on their order.
+    pub draws_by_time: bool,
+    pub policy: Policy,
+}
+
+impl HostSpec {
+    /// Sets its command, which follows the entry point of an image.
+    pub fn set_command(&mut self, words: Vec<String>) {
+        self.command = if let Some(container) = &self.container { container.command(words) } else { words };
+    }
+
+    pub fn add_sdk_variables(&mut self) {
+        for (name, value) in sdk::VARIABLES {
+            self.environment.retain(|variable| variable.split('=').next() != Some(name));
+            self.environment.push(format!("{name}={value}"));
+        }
+    }
+
+    pub fn machine(&self, behaviours: Behaviours) -> MachineSpec {
+        let mut files = self.files.clone();
+        if behaviours.has(Behaviour::SystemFiles) {
+            files.extend(self.system_files.iter().cloned());
+        }
+        MachineSpec {
+            number: self.number,
+            hosts: self.hosts,
+            name: self.hostname.clone(),
+            disk_bytes: self.disk_bytes,
+            has_disk_errors: self.has_disk_errors,
+            tenant: Tenant::Programs {
+                files,
+                copies: Arc::clone(&self.copies.files),
+                is_root: self.is_root,
+                has_jitter: self.has_jitter,
+                container: self.container.as_ref().map(|container| Arc::new(container.process.clone())),
+                addresses: self.addresses.clone(),
+            },
+        }
+    }
+}
+
+impl Deployment {
+    pub(crate) fn host(&self, names: &[String], index: usize, parameters: &Parameters) -> Result<HostSpec, String> {
+        let mut host = self.machine(names, index, parameters)?;
+        let Declared { command, setup, ready, post_start, .. } = self.declared(host.number);
+        host.set_command(self.command(&host, command)?);
+        host.post_start = post_start.iter().map(|hook| self.command(&host, hook)).collect::<Result<_, _>>()?;
+        host.setup = setup.as_ref().map(|setup| self.command(&host, setup)).transpose()?;
+        host.ready = match ready {
+            Some(Ready::Command(probe)) => Some(Ready::Command(self.command(&host, probe)?)),
+            Some(Ready::Line(text)) => Some(Ready::Line(host.placeholders.fill(text)?)),
+            other => other.clone(),
+        };
+        Ok(host)
+    }
+
+    /// Returns a host without its commands.
+    fn machine(&self, names: &[String], index: usize, parameters: &Parameters) -> Result<HostSpec, String> {
+        let declared = self.declared(index as u32 + 1);
+        let name = &names[index];
+        let placeholders = if self.are_nodes() || self.code.is_some() || declared.from_compose {
+            Placeholders::default()
+        } else {
+            Placeholders::new(names, &self.addresses, index, &self.folder, parameters)
+        };
+        let hostname = declared.hostname.as_ref().unwrap_or(name);
+        let files = self.files(declared, etc::names(&self.names_known_to(declared, names), hostname), &placeholders)?;
+        let checks = declared.client.then(|| (format!("{PYTHON_FOLDER}/rumormill/checks.py"), PYTHON_CHECKS.into()));
+        let (root, files, system_files) = match &declared.container {
+            Some(container) => {
+                let resolver = ("/etc/host.conf".into(), etc::ALL_ADDRESSES.into());
+                let root = container.root_with(&Vec::from_iter(files.into_iter().chain(checks).chain([resolver])));
+                (Arc::new(root.map_err(|why| format!("the files of {name}: {why}"))?), Vec::new(), Vec::new())
+            }
+            None => {
+                let in_home = |(path, text)| (Path::new(HOME).join(path).display().to_string(), text);
+                let files = [(format!("{HOME}/"), String::new())].into_iter().chain(files.into_iter().map(in_home));
+                let system_files = etc::identity(name, declared.user()?).into_iter().chain(checks);
+                (Arc::clone(&sdk::ON_REAL_FILES), files.collect(), system_files.collect())
+            }
+        };
+        let numbers = |wanted: Vec<&String>| {
+            Vec::from_iter((1..).zip(names).filter(|(_, name)| wanted.contains(name)).map(|(number, _)| number))
+        };
+        Ok(HostSpec {
+            number: index as u32 + 1,
+            hosts: names.len() as u32,
+            name: name.clone(),
+            hostname: hostname.clone(),
+            addresses: self.addresses.clone(),
+            root,
+            container: declared.container.clone(),
+            command: Vec::new(),
+            setup: None,
+            ready: None,
+            probing: declared.probing,
+            post_start: Vec::new(),
+            after: numbers(declared.after.iter().flatten().chain(&declared.after_exit).collect()),
+            after_start: numbers(declared.after_start.iter().collect()),
+            environment: self.environment(declared, &placeholders)?,
+            placeholders,
+            files,
+            copies: declared.copies.clone(),
+            system_files,
+            disk_bytes: declared.disk_bytes()?,
+            has_disk_errors: self.has_disk_errors,
+            is_root: declared.container.is_some() || declared.user()? == accounts::ROOT,
+            is_client: declared.client,
+            has_jitter: self.code.is_some(),
+            draws_by_time: self.hazards.is_some(),
+            policy: declared.policy(self.workload.is_none() && !self.are_nodes()),
+        })
+    }
+
+    /// Returns the lines of a host's `/etc/hosts`.
+    fn names_known_to(&self, host: &Declared, names: &[String]) -> Vec<(IpAddr, String)> {
+        let line = |(number, name): (u32, &String)| {
+            let Declared { hostname, aliases, .. } = self.declared(number);
+            let all = hostname.iter().filter(|hostname| *hostname != name).chain([name]).chain(aliases);
+            (self.addresses.of(number, false), Vec::from_iter(all.cloned()).join(" "))
+        };
+        let extra = host.extra_hosts.iter().map(|(name, address)| (*address, name.clone()));
+        extra.chain((1..).zip(names).map(line)).collect()
+    }
+
+    /// Adds the Python client and the declared texts, whose paths are relative.
+    fn files(&self, host: &Declared, mut files: Files, placeholders: &Placeholders) -> Result<Files, String> {
+        if host.client {
+            let modules = [("__init__", ""), ("client", PYTHON_CLIENT)];
+            files.extend(modules.map(|(name, code)| (format!("{PYTHON_FOLDER}/rumormill/{name}.py"), code.into())));
+        }
+        for (path, file) in &host.files {
+            if let File::Text(text) = file {
+                files.push((path.clone(), placeholders.fill(text)?));
+            }
+        }
+        Ok(files)
+    }
+
+    fn environment(&self, host: &Declared, placeholders: &Placeholders) -> Result<Vec<String>, String> {
+        let inherited = host.container.as_ref().map_or(&self.inherited.0, |container| &container.environment);
+        let fixed = FIXED.into_iter().chain(WITHOUT_IMAGE.into_iter().filter(|_| host.container.is_none()));
+        let python_path =
+            host.client.then(|| PYTHON_FOLDER.into()).into_iter().chain(inherited.get("PYTHONPATH").cloned());
+        let mut environment: BTreeMap<&str, String> = fixed.map(|(name, value)| (name, value.into())).collect();
+        environment.extend(inherited.iter().map(|(name, value)| (&**name, value.clone())));
+        environment
+            .extend(python_path.reduce(|all, folder| format!("{all}:{folder}")).map(|path| ("PYTHONPATH", path)));
+        for (name, value) in &host.environment {
+            environment.insert(name, placeholders.fill(value)?);
+        }
+        if self.code.is_some() {
+            let used = environment.iter().map(|(name, value)| name.len() + value.len() + VARIABLE_BYTES).sum::<usize>();
+            environment.insert("RUMORMILL_PADDING", ".".repeat(used.next_multiple_of(ENVIRONMENT_BYTES) - used));
+        }
+        Ok(environment.iter().map(|(name, value)| format!("{name}={value}")).collect())
+    }
+}

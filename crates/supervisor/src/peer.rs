@@ -1,0 +1,270 @@
+//! A host as the simulator sees it: a peer that forwards its inputs to the thread that traces its program.
+
+mod actions;
+mod assertions;
+mod birth;
+mod config;
+mod endings;
+pub(crate) mod events;
+pub(crate) mod inspect;
+mod launch;
+pub(crate) mod log;
+mod novelty;
+mod startup;
+pub(crate) mod tail;
+mod turn;
+
+use std::any::Any;
+use std::sync::{Mutex, Weak};
+
+use rumormill_core::behaviour::Behaviour;
+use rumormill_core::facts::{ClientCall, Complaint, Refusal};
+use rumormill_core::plan::{Ending, STOP_TIMEOUT};
+use rumormill_core::{Context, Duration, Instant, Never, PeerId, Protocol, Rng};
+use rumormill_kernel::driver::{Driver, Input};
+use rumormill_kernel::state::HostState;
+use serde_json::Value;
+
+use crate::deployment::HostSpec;
+use crate::deployment::policy::Fate;
+use crate::lock;
+use crate::machine::Machine;
+use crate::machine::activation::Cause;
+use crate::machine::job::Action;
+use crate::reuse::lives::Lives;
+use crate::reuse::shared_start::Starting;
+use crate::roles::{Next, Role, Start};
+use events::{Body, Message, Timer};
+use tail::Tail;
+
+pub use assertions::Seen;
+pub use config::Config;
+
+/// The field of a call that says why the user's file could not draw it. Only a host can end a search, and a concrete
+/// plan must end in the same way, so the mistake travels in the call.
+const WORKLOAD_ERROR: &str = "workload_error";
+
+/// A peer that is an unmodified program.
+pub struct Supervised {
+    pub(crate) number: u32,
+    /// What it is to the test, once it has started.
+    roles: Vec<Box<dyn Role>>,
+    rng: Rng,
+    driver: Driver,
+    /// Where its machine is, once it has started.
+    lives: Weak<Mutex<Lives>>,
+    /// A hash of its system calls.
+    calls: u64,
+
+    starting: Option<Starting>,
+    startup: startup::Startup,
+    pub(crate) fate: Fate,
+    /// The monotonic time at which the command was last started.
+    pub(crate) started_at: Instant,
+    /// The delay before that start.
+    pub(crate) restart_delay: Duration,
+    commands: actions::Commands,
+
+    pub(crate) tail: Tail,
+    assertions: assertions::Assertions,
+    error: Option<Complaint>,
+    /// Why its next activation ends the search.
+    refusal: Option<String>,
+}
+
+/// Splits a call such as `#7 {"f":"read"}`.
+fn parse_call(text: &str) -> Option<(u64, Value)> {
+    let ClientCall { id, operation } = ClientCall::parse(text)?;
+    let operation: Value = serde_json::from_str(operation).ok()?;
+    operation["f"].is_string().then_some((id, operation))
+}
+
+impl Supervised {
+    /// Creates the host with this number, before its start.
+    #[must_use]
+    pub fn new(number: u32, rng: Rng) -> Self {
+        Self {
+            number,
+            rng,
+            driver: Driver::default(),
+            calls: 0,
+            tail: Tail::default(),
+            error: None,
+            refusal: None,
+            fate: Fate::default(),
+            started_at: Instant::ZERO,
+            restart_delay: Duration::ZERO,
+            starting: None,
+            startup: Default::default(),
+            commands: Default::default(),
+            assertions: Default::default(),
+            lives: Weak::new(),
+            roles: Vec::new(),
+        }
+    }
+
+    /// Calls a function with the host's machine, also after the host has failed or gone down.
+    pub(crate) fn visit<T: Send + 'static>(
+        &self,
+        visit: impl FnOnce(&mut Machine) -> T + Send + 'static,
+    ) -> Result<T, String> {
+        lock(&*self.lives.upgrade().ok_or("has not started yet")?).visit(self.number, visit).map_err(Refusal::into_why)
+    }
+
+    /// Returns what the host has now. That does not change its run.
+    ///
+    /// # Errors
+    /// When its processes cannot be restored.
+    pub fn state(&self) -> Result<HostState, String> {
+        if self.lives.strong_count() == 0 {
+            return Ok(HostState::default());
+        }
+        self.visit(Machine::state).map_err(|why| format!("the host {why}"))
+    }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        self.error.is_some() || self.fate.has_failed
+    }
+
+    /// Returns how the host's programs have failed, if they have.
+    #[must_use]
+    pub fn complaint(&self) -> Option<Complaint> {
+        self.error.clone()
+    }
+
+    pub(crate) fn spec<'a>(&self, config: &'a Config) -> &'a HostSpec {
+        &config.hosts[self.number as usize - 1]
+    }
+
+    pub(crate) fn name<'a>(&self, config: &'a Config) -> &'a str {
+        &self.spec(config).name
+    }
+
+    /// Whether the experiment accepts that its programs crash or end.
+    pub fn may_die(&self, config: &Config) -> bool {
+        self.spec(config).policy.may_die
+    }
+
+    /// Whether it has been a server at some time in the run.
+    pub(crate) fn has_served(&self, config: &Config) -> bool {
+        lock(&config.lives).has_served(self.number)
+    }
+
+    /// Wraps a line of JSON for the [role](Role::on_message) of another host. A trace shows its field `body`.
+    pub fn message(&self, kind: String, line: String) -> Message {
+        Message(Body::Json(kind, line), self.calls)
+    }
+
+    pub(crate) fn role<R: Role>(&self) -> Option<&R> {
+        self.roles.iter().find_map(|role| <dyn Any>::downcast_ref(&**role))
+    }
+
+    pub(crate) fn role_mut<R: Role>(&mut self) -> Option<&mut R> {
+        self.roles.iter_mut().find_map(|role| <dyn Any>::downcast_mut(&mut **role))
+    }
+
+    /// Asks one role after the other, until one has an answer.
+    fn ask_roles<T>(&mut self, mut ask: impl FnMut(&mut dyn Role, &mut Self) -> Option<T>) -> Option<T> {
+        let mut roles = std::mem::take(&mut self.roles);
+        let answer = roles.iter_mut().find_map(|role| ask(&mut **role, self));
+        assert!(self.roles.is_empty(), "a role does not boot its host");
+        self.roles = roles;
+        answer
+    }
+
+    fn tell_roles(&mut self, mut tell: impl FnMut(&mut dyn Role, &mut Self)) {
+        self.ask_roles(|role, host| {
+            tell(role, host);
+            None::<()>
+        });
+    }
+
+    fn proceed(&mut self, cx: &mut Context<'_, Self>, next: Next) {
+        let cause = match next {
+            Next::Rest => return,
+            Next::Resume => None,
+            Next::Start(job) => Some(Cause::Job(job)),
+            Next::Kill(purpose) => Some(Cause::KillJobs(vec![purpose])),
+        };
+        self.activate(cx, cause, None);
+    }
+
+    pub(crate) fn order(&mut self, cx: &mut Context<'_, Self>, order: String) {
+        self.activate(cx, Some(Cause::Order(order)), None);
+    }
+
+    /// Tells the final reads that the host is a client, or the summary whether its program is still running.
+    pub(crate) fn report_status(&self, cx: &mut Context<'_, Self>, note: &'static str) {
+        if cx.situation().has(Behaviour::StatusNotes) {
+            cx.publish(note, (!self.fate.has_ended).into(), format_args!("{}", self.name(cx.config)));
+        }
+    }
+}
+
+impl Protocol for Supervised {
+    type Config = Config;
+    type Message = Message;
+    type Timer = Timer;
+    type Request = String;
+    type Indication = Never;
+
+    fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        self.boot(cx, None);
+    }
+
+    fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, Message(body, _): Message) {
+        match body {
+            Body::Packet(packet) => self.run(cx, Some(Input::Packet(from.0 as u32, packet))),
+            Body::Json(_, line) => {
+                self.tell_roles(|role, host| role.on_message(host, cx, &line));
+                self.run(cx, None);
+            }
+        }
+    }
+
+    fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
+        match timer {
+            Timer::Kernel(time) => self.activate(cx, Some(Cause::Input(Input::Time)), Some(time)),
+            Timer::Node(_) | Timer::Recovery(_) => {
+                let next = self.ask_roles(|role, host| role.on_timer(host, cx, &timer));
+                self.proceed(cx, next.unwrap_or(Next::Resume));
+            }
+            Timer::Restart => {
+                self.begin_command(cx, Start::Restart);
+                self.activate(cx, Some(Cause::Restart(self.next_pid(cx))), None);
+            }
+            Timer::StopTimeout => self.run(cx, Some(Input::Kill)),
+            Timer::Stopped => cx.halt("shut down by the plan"),
+        }
+    }
+
+    fn on_request(&mut self, cx: &mut Context<'_, Self>, text: String) {
+        if let Some(Ok(action)) = Action::parse(&text) {
+            return self.act(cx, action);
+        }
+        let call = parse_call(&text);
+        if let Some(why) = call.as_ref().and_then(|(_, operation)| operation[WORKLOAD_ERROR].as_str()) {
+            self.refuse(cx.config, format!("gets no call: {why}"));
+        }
+        let next = call.and_then(|(id, call)| self.ask_roles(|role, host| role.on_call(host, cx, id, &call)));
+        match next {
+            Some(next) => self.proceed(cx, next),
+            None => cx.note("this host is not a client, and ignores calls"),
+        }
+    }
+
+    /// Ends the processes while the machine is still up, so that their connections close and their files survive.
+    fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
+        self.roles.retain(|role| role.outlives_stop());
+        self.fate.is_stopping = true;
+        let has_command = self.startup.has_started_command() && !self.fate.has_ended;
+        if cx.situation().ending == Ending::Kill || !cx.situation().has(Behaviour::OrderlyStops) || !has_command {
+            return self.run(cx, Some(Input::Kill));
+        }
+        self.run(cx, Some(Input::Terminate));
+        if !self.fate.has_ended {
+            cx.delay_stop();
+            cx.set_timer(STOP_TIMEOUT, Timer::StopTimeout);
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! What the hosts of one run have in common.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, OnceLock};
+
+use rumormill_core::plan::Hazards;
+
+use super::inspect::Watch;
+use super::startup::Progress;
+use crate::deployment::workload::Mix;
+use crate::deployment::{Deployment, HostSpec};
+use crate::reuse::lives::Lives;
+use crate::{NodeCluster, lock};
+
+/// The configuration of one run, with its processes.
+pub struct Config {
+    pub(crate) deployment: Arc<Deployment>,
+    pub(crate) hosts: Vec<HostSpec>,
+    /// Set for servers.
+    pub(crate) hazards: Option<Hazards>,
+    pub(crate) lives: Arc<Mutex<Lives>>,
+    /// How far each host has come.
+    pub(super) progress: Mutex<Vec<Progress>>,
+    pub(crate) volumes: Mutex<crate::roles::container::VolumeLog>,
+    pub(crate) tests: Mutex<crate::roles::self_tested::commands::RunningTests>,
+    /// The host that is being debugged.
+    pub(crate) watch: Option<(u32, Arc<Watch>)>,
+    last_id: AtomicU64,
+    /// A number that depends only on the run's seed, and what that has chosen of the workload.
+    pub(crate) seed: OnceLock<u64>,
+    pub(super) mix: OnceLock<Mix>,
+    /// What nodes share.
+    pub(crate) cluster: Option<Arc<dyn NodeCluster>>,
+}
+
+impl Config {
+    pub(crate) fn new(deployment: Arc<Deployment>, hosts: Vec<HostSpec>) -> Self {
+        let cluster =
+            deployment.nodes.as_ref().map(|test| test.cluster(hosts.iter().map(|host| host.name.clone()).collect()));
+        let lives = Arc::new(Mutex::new(Lives::new(Arc::clone(&deployment))));
+        let progress = Mutex::new(vec![Progress::Ready; hosts.len()]);
+        Self {
+            hazards: deployment.hazards,
+            deployment,
+            hosts,
+            lives,
+            progress,
+            volumes: Mutex::default(),
+            tests: Mutex::default(),
+            watch: None,
+            last_id: AtomicU64::new(0),
+            seed: OnceLock::new(),
+            mix: OnceLock::new(),
+            cluster,
+        }
+    }
+
+    /// Lets the run reuse the activations and snapshots of others that do. The programs' real files must not change.
+    #[must_use]
+    pub fn reusing(self) -> Self {
+        lock(&self.lives).is_cold = self.deployment.memo.budget == 0;
+        self
+    }
+
+    /// If one of our models judges the calls with this `f`, returns their name in that model.
+    pub(crate) fn verb_in_model<'a>(&self, f: &'a str) -> Option<&'a str> {
+        self.deployment.workload.as_ref()?.verb_in_model(f)
+    }
+
+    /// Returns a number that no other host of the run gets.
+    pub fn next_id(&self) -> u64 {
+        self.last_id.fetch_add(1, Ordering::Relaxed) + 1
+    }
+}

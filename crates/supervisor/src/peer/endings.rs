@@ -1,0 +1,99 @@
+//! What follows when a process ends: a failure, a refusal, a restart or nothing.
+
+use rumormill_core::behaviour::Behaviour;
+use rumormill_core::facts::{Complaint, Refusal, Symptom, source_location};
+use rumormill_core::{Context, Duration};
+
+use super::events::Timer;
+use super::{Config, Supervised};
+use crate::deployment::declared::Ready;
+use crate::deployment::policy::{Fate, restart_delay};
+use crate::machine::activation::Breakdown;
+use crate::machine::job::{Job, JobEnd, Purpose};
+
+impl Supervised {
+    /// Ends the search, without blaming the program.
+    pub(crate) fn refuse(&self, config: &Config, refusal: impl Into<Refusal>) -> ! {
+        Complaint::Refused(refusal.into()).reworded(|why| format!("{} {why}", self.name(config))).raise()
+    }
+
+    /// Like [`Supervised::refuse`], but first lets this activation's output reach the trace.
+    pub(super) fn refuse_soon(&mut self, cx: &mut Context<'_, Self>, why: &str) {
+        self.refusal.get_or_insert(format!("{why}{}", self.tail.describe()));
+        cx.set_timer(Duration::ZERO, Timer::Kernel(0));
+    }
+
+    /// Fails the run. `why` continues the sentence after the host's name.
+    pub fn fail(&mut self, config: &Config, why: &str) {
+        self.break_down(config, Breakdown { symptom: Symptom::Other, why: why.into() });
+    }
+
+    pub(super) fn break_down(&mut self, config: &Config, Breakdown { mut symptom, why }: Breakdown) {
+        let last_lines = self.tail.describe();
+        if let Symptom::Exit { reported_at, .. } = &mut symptom {
+            *reported_at = source_location(&last_lines);
+        }
+        let text = format!("{} {why}{last_lines}", self.name(config));
+        self.error.get_or_insert(Complaint::Failed(symptom, text));
+        self.see_end(config);
+    }
+
+    /// Reacts to the failure of a process, and to the end of the last one.
+    pub(super) fn judge(&mut self, cx: &mut Context<'_, Self>, failure: Option<Breakdown>, fate: Fate) {
+        if let Some(Breakdown { why, .. }) = &failure
+            && self.is_unready(cx.config)
+        {
+            return self.refuse_unready(cx, why);
+        }
+        if !self.startup.has_started_command() {
+            return;
+        }
+        let had_ended = std::mem::replace(&mut self.fate, fate).has_ended;
+        if let Some(breakdown) = failure {
+            self.tell_roles(|role, host| role.on_failure(host, cx, &breakdown.why));
+            // An explanation omits a step that has no effect.
+            if cx.situation().has(Behaviour::StatusNotes) {
+                cx.note(format_args!("{} {}", self.name(cx.config), breakdown.why));
+            }
+            return self.break_down(cx.config, breakdown);
+        }
+        if !fate.has_ended {
+            return;
+        }
+        if let Some(why) = self.ask_roles(|role, host| role.judge_absence(host, cx).err()) {
+            self.fail(cx.config, why);
+        } else if !had_ended && cx.situation().has(Behaviour::EveryExitIsJudged) {
+            self.follow_end(cx);
+        }
+    }
+
+    /// Decides what follows the end of the last process.
+    fn follow_end(&mut self, cx: &mut Context<'_, Self>) {
+        self.tell_roles(|role, host| role.on_command_end(host, cx));
+        let spec = self.spec(cx.config);
+        let may_pass_probe = matches!(spec.ready, Some(Ready::Command(_))) && spec.container.is_none();
+        if spec.policy.restarts(self.fate) {
+            self.restart_delay = restart_delay(self.restart_delay, cx.monotonic() - self.started_at);
+            cx.set_timer(self.restart_delay, Timer::Restart);
+        } else if self.fate.is_stopping {
+            cx.set_timer(Duration::ZERO, Timer::Stopped);
+        } else if self.is_unready(cx.config) && !may_pass_probe {
+            self.refuse_unready(cx, "has no process left");
+        } else if let Some(why) = self.ask_roles(|role, host| role.judge_final_end(host, cx).err()) {
+            self.fail(cx.config, why);
+        }
+    }
+
+    pub(super) fn end_job(&mut self, cx: &mut Context<'_, Self>, job: &Job, end: &JobEnd) {
+        match job.purpose {
+            Purpose::Setup => self.end_setup(cx, job, end),
+            Purpose::Probe => self.end_probe(cx, job, end),
+            Purpose::Planned(on_failure, request) => self.end_command(cx, job, end, on_failure, request),
+            Purpose::PostStart => self.end_hook(cx, job, end),
+            Purpose::HealthCheck | Purpose::Test(_) => {
+                self.tell_roles(|role, host| role.on_job_end(host, cx, job.purpose, end))
+            }
+            Purpose::Debugging => {}
+        }
+    }
+}

@@ -1,0 +1,31 @@
+//! What guides a search of servers: it branches where a host has done something that few runs have seen.
+
+use std::sync::Arc;
+
+use rumormill_core::assertions::ASSERTIONS;
+use rumormill_core::coverage::{Coverage, Probe};
+use rumormill_core::plan::Tactic;
+
+use super::Supervised;
+use crate::Deployment;
+use crate::roles::server::Server;
+
+fn log_templates(host: &Supervised) -> &[u64] {
+    host.role::<Server>().map_or(&[], |server| &server.log_templates)
+}
+
+fn item(name: &'static str, values: fn(&Supervised) -> &[u64]) -> Coverage<Supervised> {
+    let mut item = Coverage::<Supervised>::reachable(name);
+    item.probe = Probe::States(Arc::new(move |host, _, report| values(host.state).iter().copied().for_each(report)));
+    item
+}
+
+impl Deployment {
+    /// Returns what guides a search of servers.
+    #[must_use]
+    pub fn coverage(&self) -> Vec<Coverage<Supervised>> {
+        let Some(hazards) = self.hazards else { return Vec::new() };
+        let templates = (!hazards.without.contains(Tactic::LogTemplates)).then(|| item("log templates", log_templates));
+        templates.into_iter().chain([item(ASSERTIONS, |host| &host.assertions.guidance)]).collect()
+    }
+}

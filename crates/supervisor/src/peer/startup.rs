@@ -1,0 +1,266 @@
+//! What precedes a host's service: it waits for other hosts, runs its set-up, starts its command, and gets ready.
+
+use rumormill_core::trace::READY;
+use rumormill_core::{Context, Duration, Instant};
+use rumormill_kernel::driver::Driver;
+
+use super::{Cause, Config, Supervised, Timer, lock};
+use crate::Start;
+use crate::deployment::declared::Ready;
+use crate::machine::activation::Outcome;
+use crate::machine::job::{Job, JobEnd, Purpose};
+use crate::reuse::shared_start::BUSY_TIME_MAX;
+
+/// The least time between two looks. It grows with the time so far, so that a host that is never ready costs little.
+const PAUSE_MIN: Duration = Duration::from_millis(50);
+const LOOKS_PER_DOUBLING: u32 = 4;
+
+/// A client that polls for its calls, or makes its own, counts as ready after this time.
+const CLIENT_START_MAX: Duration = Duration::from_secs(3);
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Phase {
+    /// For the hosts of `after`.
+    Waiting,
+    SettingUp,
+    /// The set-up has succeeded, and has yet to become durable.
+    SetUp,
+    /// The command is next.
+    Durable,
+    Starting,
+    #[default]
+    Ready,
+    /// See [`Progress::Finished`].
+    Finished,
+}
+
+/// What the other hosts, and its own later lives, know of a host.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Progress {
+    Waiting,
+    Started,
+    Ready,
+    /// It is a container that has exited by itself, as a migration does. No fault makes it run again.
+    Finished,
+}
+
+#[derive(Default)]
+pub(super) struct Startup {
+    phase: Phase,
+    /// Whether this is a start at the beginning of the run, for which the plan waits.
+    is_awaited: bool,
+    /// When to look at the other hosts, or to run the probe.
+    next_look: Option<Instant>,
+    /// Whether its last activation has shown it to be ready.
+    has_shown: bool,
+    /// When the running probe is killed.
+    probe_deadline: Option<Instant>,
+    /// How many commands of `post_start` have started, and how many have ended.
+    started_hooks: usize,
+    ended_hooks: usize,
+}
+
+impl Startup {
+    pub fn has_started_command(&self) -> bool {
+        matches!(self.phase, Phase::Starting | Phase::Ready)
+    }
+}
+
+impl Supervised {
+    pub(super) fn needs_setup(&self, cx: &Context<'_, Self>) -> bool {
+        self.spec(cx.config).setup.is_some() && !Driver::is_set_up(cx)
+    }
+
+    /// Whether the plan is still waiting for it.
+    pub(crate) fn is_awaited(&self) -> bool {
+        self.startup.is_awaited
+    }
+
+    /// See [`Progress::Finished`].
+    pub(crate) fn finish(&self, config: &Config) {
+        self.set_progress(config, Progress::Finished);
+    }
+
+    pub(crate) fn has_finished(&self, config: &Config) -> bool {
+        lock(&config.progress)[self.number as usize - 1] == Progress::Finished
+    }
+
+    fn set_progress(&self, config: &Config, progress: Progress) {
+        if !self.has_finished(config) {
+            lock(&config.progress)[self.number as usize - 1] = progress;
+        }
+    }
+
+    pub(super) fn begin_startup(&mut self, cx: &mut Context<'_, Self>) {
+        if self.has_finished(cx.config) {
+            return self.startup.phase = Phase::Finished;
+        }
+        let is_first = cx.situation().incarnation == 0 && cx.monotonic() == Instant::ZERO;
+        let is_awaited = is_first && cx.config.deployment.has_readiness();
+        let phase = if is_awaited || self.needs_setup(cx) { Phase::Waiting } else { Phase::Ready };
+        self.startup = Startup { phase, is_awaited, next_look: Some(Instant::ZERO), ..Startup::default() };
+        self.set_progress(cx.config, if is_awaited { Progress::Waiting } else { Progress::Ready });
+        // The other hosts may not have begun yet.
+        let host = self.spec(cx.config);
+        if is_awaited && !(host.after.is_empty() && host.after_start.is_empty()) {
+            self.look_later(cx);
+        }
+    }
+
+    fn look_later(&mut self, cx: &mut Context<'_, Self>) {
+        let probing = self.spec(cx.config).probing.filter(|_| self.startup.phase == Phase::Starting);
+        let least = probing.map_or(PAUSE_MIN, |probing| probing.interval.max(PAUSE_MIN));
+        let pause = least.max((cx.monotonic() - self.started_at) / LOOKS_PER_DOUBLING);
+        let time = cx.monotonic() + pause;
+        self.startup.next_look = Some(time);
+        cx.set_timer(pause, Timer::Kernel(time.as_nanos()));
+    }
+
+    /// Says why the host is not ready yet.
+    fn report_obstacle(&self, cx: &mut Context<'_, Self>, obstacle: std::fmt::Arguments<'_>) {
+        if self.startup.is_awaited {
+            cx.publish(READY, 0, format_args!("{} {obstacle}", self.name(cx.config)));
+        }
+    }
+
+    /// Takes the next step that is due at the monotonic time `now`, and returns what the host must do for it.
+    pub(super) fn continue_startup(&mut self, cx: &mut Context<'_, Self>, now: u64) -> Option<Cause> {
+        let host = self.spec(cx.config);
+        let is_due = self.startup.next_look.take_if(|time| time.as_nanos() <= now).is_some();
+        let lags = |others: &[u32], progress| {
+            others.iter().any(|other| lock(&cx.config.progress)[*other as usize - 1] < progress)
+        };
+        let Startup { started_hooks, ended_hooks, .. } = self.startup;
+        if self.startup.probe_deadline.take_if(|time| time.as_nanos() <= now).is_some() {
+            return Some(Cause::KillJobs(vec![Purpose::Probe]));
+        }
+        match (self.startup.phase, &host.ready) {
+            _ if self.fate.is_stopping => {}
+            (Phase::Waiting, _) if !is_due => {}
+            (Phase::Waiting, _) if lags(&host.after, Progress::Ready) || lags(&host.after_start, Progress::Started) => {
+                self.look_later(cx)
+            }
+            (Phase::Waiting, _) if self.needs_setup(cx) => {
+                let job = Job { purpose: Purpose::Setup, command: host.setup.clone()? };
+                self.report_obstacle(cx, format_args!("has not finished its set-up, {job}"));
+                self.startup.phase = Phase::SettingUp;
+                return Some(Cause::Job(job));
+            }
+            (Phase::SetUp, _) => {
+                self.startup.phase = Phase::Durable;
+                return Some(Cause::EndSetup);
+            }
+            (Phase::Waiting | Phase::Durable, _) => return Some(self.start_after_setup(cx)),
+            (Phase::Starting, _) if self.startup.has_shown && ended_hooks == host.post_start.len() => {
+                self.become_ready(cx)
+            }
+            (Phase::Starting, Some(Ready::Command(probe))) if is_due => {
+                if let Some(probing) = host.probing {
+                    let deadline = *self.startup.probe_deadline.insert(cx.monotonic() + probing.timeout);
+                    cx.set_timer(probing.timeout, Timer::Kernel(deadline.as_nanos()));
+                }
+                return Some(Cause::Job(Job { purpose: Purpose::Probe, command: probe.clone() }));
+            }
+            (Phase::Starting, _) if started_hooks == ended_hooks && started_hooks < host.post_start.len() => {
+                self.startup.started_hooks += 1;
+                return Some(Cause::Job(Job {
+                    purpose: Purpose::PostStart,
+                    command: host.post_start[started_hooks].clone(),
+                }));
+            }
+            (Phase::SettingUp | Phase::Starting | Phase::Ready | Phase::Finished, _) => {}
+        }
+        None
+    }
+
+    fn start_after_setup(&mut self, cx: &mut Context<'_, Self>) -> Cause {
+        if self.startup.phase == Phase::Durable {
+            Driver::mark_set_up(cx);
+        }
+        self.begin_command(cx, Start::Delayed);
+        self.startup.phase = if self.startup.is_awaited { Phase::Starting } else { Phase::Ready };
+        if self.startup.is_awaited {
+            self.set_progress(cx.config, Progress::Started);
+        }
+        match &self.spec(cx.config).ready {
+            Some(Ready::Port(port)) => {
+                self.report_obstacle(cx, format_args!("does not listen at port {port}, or only on localhost"))
+            }
+            Some(Ready::Line(text)) => self.report_obstacle(cx, format_args!("has printed no line with {text:?}")),
+            Some(Ready::Command(probe)) => {
+                let job = Job { purpose: Purpose::Probe, command: probe.clone() };
+                self.report_obstacle(cx, format_args!("has had no success with {job}"));
+                self.look_later(cx);
+            }
+            None if self.spec(cx.config).is_client => {
+                self.report_obstacle(cx, format_args!("does not read its calls yet"));
+                cx.set_timer(CLIENT_START_MAX, Timer::Kernel((self.started_at + CLIENT_START_MAX).as_nanos()));
+            }
+            Some(Ready::Exit) => {
+                self.report_obstacle(cx, format_args!("has not exited, and another host waits for that"))
+            }
+            _ => self.report_obstacle(cx, format_args!("is still busy")),
+        }
+        Cause::Restart(self.next_pid(cx))
+    }
+
+    fn become_ready(&mut self, cx: &mut Context<'_, Self>) {
+        self.startup = Startup::default();
+        self.set_progress(cx.config, Progress::Ready);
+        cx.publish(READY, 1, format_args!("{} is ready", self.name(cx.config)));
+        cx.done();
+    }
+
+    /// Looks for the sign that the host is ready. Without `ready`, that is that its program waits for something.
+    pub(super) fn watch_startup(&mut self, cx: &Context<'_, Self>, outcome: &Outcome) {
+        let has_succeeded = outcome.fate.has_ended && !outcome.fate.has_failed;
+        self.startup.has_shown |= match &self.spec(cx.config).ready {
+            _ if self.startup.phase != Phase::Starting => false,
+            Some(Ready::Port(_)) => outcome.is_listening,
+            Some(Ready::Line(text)) => outcome.lines.iter().any(|(_, line)| line.contains(text)),
+            Some(Ready::Exit) => has_succeeded,
+            Some(_) => has_succeeded && self.spec(cx.config).probing.is_some_and(|probing| probing.may_exit),
+            None if self.spec(cx.config).is_client => {
+                outcome.is_listening || cx.monotonic() - self.started_at >= CLIENT_START_MAX
+            }
+            None => !outcome.is_busy || cx.monotonic() - self.started_at >= Duration::from_nanos(BUSY_TIME_MAX),
+        };
+    }
+
+    /// Whether it has yet to start its command, or to show that it is ready for the first time.
+    pub(super) fn is_unready(&self, config: &Config) -> bool {
+        let lacks_sign = self.spec(config).ready.is_some() && !self.startup.has_shown;
+        !self.startup.has_started_command() || self.startup.is_awaited && lacks_sign
+    }
+
+    /// Ends the search for a host that fails before it was ever ready. No fault or call has happened yet, so the
+    /// experiment is more likely to be wrong than the server.
+    pub(super) fn refuse_unready(&mut self, cx: &mut Context<'_, Self>, why: &str) {
+        let advice = format!("`rumormill debug FILE.star {} --strace` shows what it tried", self.name(cx.config));
+        self.refuse_soon(cx, &format!("never got ready: it {why}. {advice}"));
+    }
+
+    pub(super) fn end_setup(&mut self, cx: &mut Context<'_, Self>, job: &Job, end: &JobEnd) {
+        match end {
+            JobEnd::Exited(0) => self.startup.phase = Phase::SetUp,
+            JobEnd::Interrupted => {}
+            _ => self.refuse_soon(cx, &format!("could not be set up: {job} {end}")),
+        }
+    }
+
+    pub(super) fn end_hook(&mut self, cx: &mut Context<'_, Self>, job: &Job, end: &JobEnd) {
+        match end {
+            JobEnd::Exited(0) | JobEnd::Interrupted => self.startup.ended_hooks += 1,
+            _ => self.refuse_soon(cx, &format!("never got ready: its post_start {job} {end}")),
+        }
+    }
+
+    pub(super) fn end_probe(&mut self, cx: &mut Context<'_, Self>, job: &Job, end: &JobEnd) {
+        self.startup.probe_deadline = None;
+        match end {
+            JobEnd::Exited(0) => self.startup.has_shown = true,
+            JobEnd::NotStarted(_) => self.refuse(cx.config, format!("cannot get ready: {job} {end}")),
+            _ => self.look_later(cx),
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! One turn of a host's programs: activations go to its machine, and their outcomes to the simulator and the roles.
+
+use rumormill_core::Context;
+use rumormill_core::behaviour::Behaviour;
+use rumormill_core::plan::{SiteSet, Strike};
+use rumormill_kernel::driver::{Clocks, Input};
+use rumormill_kernel::linux::REPORT_STREAM;
+
+use super::Supervised;
+use super::events::{Body, Message, Timer};
+use super::log::Log;
+use crate::lock;
+use crate::machine::activation::{Activation, Cause, Outcome, Question};
+use crate::machine::harness::REMARKS;
+use crate::machine::sdk::{GREETING, STOP_STREAM};
+use crate::reuse::shared_start::Starting;
+
+/// Threads wake at multiples of this many nanoseconds, which saves the events of short sleeps.
+const TIMER_SLACK: u64 = 500_000;
+
+/// The most exits of one activation that become notes.
+const NOTES_MAX: usize = 200;
+
+impl Supervised {
+    pub(super) fn run(&mut self, cx: &mut Context<'_, Self>, input: Option<Input>) {
+        self.activate(cx, input.map(Cause::Input), None);
+    }
+
+    /// Runs the program, and goes on while the harness has more input for it. `timer` is that of `Driver::clocks`.
+    pub(super) fn activate(&mut self, cx: &mut Context<'_, Self>, mut cause: Option<Cause>, timer: Option<u64>) {
+        debug_assert!(!self.roles.is_empty() || self.fate.is_stopping, "a role never runs the programs itself");
+        let config = cx.config;
+        if let Some(why) = &self.refusal {
+            self.refuse(config, why.clone());
+        }
+        let clocks = self.driver.clocks(cx, timer);
+        self.assertions.guidance.clear();
+        self.tell_roles(|role, _| role.on_wake());
+        while let Some(cause) =
+            cause.take().or_else(|| self.continue_startup(cx, clocks.monotonic)).or_else(|| self.take_input(clocks))
+        {
+            if let Some(Starting { own_seed, .. }) =
+                self.starting.take_if(|starting| starting.is_over(clocks.monotonic, cx.situation().shared_start))
+            {
+                self.outcome_of(cx, Activation::new(Clocks::default(), Cause::Reseed(own_seed)));
+            }
+            // Seeds that watched other sites could not share their start.
+            let is_shared = self.starting.is_some() && cx.situation().incarnation == 0;
+            let watched = if is_shared { SiteSet::default() } else { cx.watched_sites() };
+            let updates = self.roles.iter().find_map(|role| role.missed_updates(config)).unwrap_or_default();
+            let outcome = self.outcome_of(cx, Activation { clocks, cause, watched, is_shared, updates });
+            self.tell_roles(|role, host| role.on_outcome(host, cx, &outcome.lines, &outcome.updates));
+            self.watch_startup(cx, &outcome);
+
+            let Outcome { mut effects, lines, calls, fate, accepted, failure, is_busy, ended_jobs, .. } = outcome;
+            if let Some(starting) = &mut self.starting {
+                starting.is_busy = is_busy;
+            }
+            self.calls = calls;
+            // The simulator's disk would lose the latest records in a crash, without the kernel's account of each loss.
+            // That of hosted code has a latency, for which its packets must not wait.
+            let is_lossless = config.deployment.code.is_none() && cx.situation().has(Behaviour::LosslessJournal);
+            for record in &mut effects.journal {
+                record.is_awaited |= is_lossless;
+            }
+            effects.deadline = effects.deadline.and_then(|time| time.checked_next_multiple_of(TIMER_SLACK));
+            self.driver.apply(cx, effects, |packet| Message(Body::Packet(packet), calls), Timer::Kernel);
+            self.read_lines(cx, lines);
+            accepted.into_iter().take(NOTES_MAX).for_each(|exit| cx.note(format_args!("{} {exit}", self.name(config))));
+            let has_failed = failure.is_some();
+            self.judge(cx, failure, fate);
+            if has_failed {
+                return;
+            }
+            ended_jobs.iter().for_each(|(job, end)| self.end_job(cx, job, end));
+        }
+    }
+
+    fn take_input(&mut self, clocks: Clocks) -> Option<Cause> {
+        if self.starting.as_ref().is_some_and(|starting| starting.holds_input(clocks.monotonic)) {
+            return None;
+        }
+        let text: String = self.roles.iter_mut().map(|role| role.take_input()).collect();
+        (!text.is_empty()).then_some(Cause::Input(Input::Text(text)))
+    }
+
+    fn outcome_of(&self, cx: &Context<'_, Self>, activation: Activation) -> Outcome {
+        let answer = |question: &Question| match question {
+            Question::FaultPoint(name) => cx.fault_point(name).then_some(Strike::Fail),
+            Question::Site(site) => cx.visit_site(site),
+        };
+        let outcome = lock(&cx.config.lives).activate(self.number, activation, &answer);
+        outcome.unwrap_or_else(|why| self.refuse(cx.config, why))
+    }
+
+    fn read_lines(&mut self, cx: &mut Context<'_, Self>, lines: Vec<(u8, String)>) {
+        let mut log = Log::default();
+        for (stream, line) in lines {
+            if self.read_line(cx, stream, &line) {
+                log.add(cx, &line);
+                self.tail.push(&line);
+            }
+        }
+        log.finish(cx);
+    }
+
+    /// Returns whether the line belongs in the log.
+    fn read_line(&mut self, cx: &mut Context<'_, Self>, stream: u8, line: &str) -> bool {
+        match stream {
+            STOP_STREAM => self.ask_for_quiet(cx, line),
+            _ if line.is_empty() || line.starts_with(GREETING) => {}
+            REPORT_STREAM => return self.read_report(cx, line),
+            REMARKS => cx.note(line),
+            _ => return self.ask_roles(|role, host| role.takes_line(host, cx, stream, line).then_some(())).is_none(),
+        }
+        false
+    }
+}

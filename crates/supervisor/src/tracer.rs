@@ -1,0 +1,425 @@
+//! The real processes of one host. All their threads are stopped, except while one of them is being resumed.
+//!
+//! A thread's registers are kept here while it is stopped, so that it can be sent to [the stub](stub) to make real calls.
+//!
+//! A supervisor thread traces their processes with ptrace, and a seccomp filter stops them at nearly every system call.
+//! The real kernel keeps only memory and registers. To map a file, fork or build a signal frame, the tracer sends a
+//! thread through a stub in its process. Real files are read by the tracer, and a mapped file of the host is mirrored
+//! in a memfd. A vDSO of our own reads the clocks from a shared page.
+//!
+//! No real path has a name from an image. The real kernel executes a `skeleton` of each program that names the image's
+//! loader, so a container needs no namespace.
+
+mod core_file;
+mod exec;
+mod functions;
+mod handlers;
+mod image;
+mod instructions;
+mod memory;
+mod mirrors;
+mod real_files;
+mod regions;
+mod skeleton;
+mod spin;
+mod start;
+mod stub;
+mod switch_points;
+mod sys;
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use nix::errno::Errno;
+use nix::libc::{self, user_regs_struct as Registers};
+use nix::sys::ptrace;
+use nix::sys::signal::{Signal, kill};
+use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+use nix::unistd::Pid as RealId;
+use rumormill_kernel::fs::{Lower, Node};
+use rumormill_kernel::linux::{
+    Call, ClockPage, Completion, Executable, Handler, MapRequest, Pid, SharedMemory, Source, Spawn, Step, Stop, Tid,
+    Tracer,
+};
+
+use crate::deployment::root::Root;
+use crate::runner::watchdog::Progress;
+
+pub(crate) use image::FrozenProcesses;
+pub(crate) use real_files::Listings;
+pub(crate) use sys::SDK_OBJECT;
+
+/// The signal with which the watchdog stops a thread that makes no system call. No program ever sees it.
+pub(crate) const PROBE: Signal = Signal::SIGURG;
+
+/// The signals that an instruction can cause.
+const FAULTS: [Signal; 5] = [Signal::SIGSEGV, Signal::SIGBUS, Signal::SIGILL, Signal::SIGFPE, Signal::SIGTRAP];
+
+/// The value of `orig_rax` with which the real kernel skips a call, and does not restart it.
+const NO_CALL: u64 = u64::MAX;
+
+const OWN_TRACEES: WaitPidFlag = WaitPidFlag::__WALL.union(WaitPidFlag::__WNOTHREAD);
+
+/// The flags of `clone`. A new process becomes the tracer's child, which can then reap it.
+const NEW_PROCESS: i32 = libc::CLONE_PARENT | libc::SIGCHLD;
+const NEW_THREAD: i32 = libc::CLONE_VM | libc::CLONE_FS | libc::CLONE_FILES | libc::CLONE_SIGHAND | libc::CLONE_THREAD;
+
+/// What the hosts of one supervisor share.
+pub(crate) struct Tools {
+    progress: Arc<Progress>,
+    listings: Listings,
+    clocks: sys::SharedClocks,
+    functions: functions::Functions,
+}
+
+impl Tools {
+    /// Makes the calling thread a supervisor.
+    pub fn new(progress: Arc<Progress>, listings: Listings) -> std::io::Result<Self> {
+        sys::set_cpuid_faults(true);
+        Ok(Self { progress, listings, clocks: sys::SharedClocks::new()?, functions: Default::default() })
+    }
+}
+
+/// What a thread can learn about the time without a system call. Each reading changes it.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Time {
+    pub page: ClockPage,
+    /// The value of the time stamp counter, in nanoseconds.
+    pub counter: u64,
+}
+
+pub(crate) struct Tracees {
+    threads: BTreeMap<Tid, Thread>,
+    processes: BTreeMap<Pid, Process>,
+    real_files: real_files::RealFiles,
+    mirrors: mirrors::Mirrors,
+    processor: instructions::Processor,
+    tools: Rc<Tools>,
+    /// What the real machine has denied. The next step reports it, so that the program is not blamed.
+    shortage: Option<String>,
+}
+
+#[derive(Clone)]
+struct Thread {
+    real: RealId,
+    process: Pid,
+    /// Its registers as the program has left them. `orig_rax` is the number of its call.
+    registers: Registers,
+    /// The loop in which it was last found spinning.
+    lap: spin::Lap,
+}
+
+#[derive(Clone)]
+struct Process {
+    real: RealId,
+    /// Whether it runs in its parent's memory, as after `vfork`.
+    borrows_memory: bool,
+    /// The address of its dynamic loader, or 0.
+    loader: u64,
+    /// The address of its program's first instruction.
+    entry: u64,
+    /// Its only real descriptor besides that of the clock page, with the file's path. A loader maps each library several times in a row.
+    open_file: Option<(Vec<u8>, u64)>,
+    auxiliary_vector: Vec<u8>,
+    switch_points: switch_points::SwitchPoints,
+}
+
+impl Process {
+    fn new(real: RealId) -> Self {
+        Self {
+            real,
+            borrows_memory: false,
+            loader: 0,
+            entry: 0,
+            open_file: None,
+            auxiliary_vector: Vec::new(),
+            switch_points: Default::default(),
+        }
+    }
+
+    /// If its first thread has been reaped, that id may be another process's by now.
+    fn is_alive(&self) -> bool {
+        waitpid(self.real, Some(OWN_TRACEES | WaitPidFlag::WNOHANG)) == Ok(WaitStatus::StillAlive)
+    }
+}
+
+impl Thread {
+    fn new(real: RealId, process: Pid, registers: Registers) -> Self {
+        Self { real, process, registers, lap: spin::Lap::default() }
+    }
+
+    /// Returns a new thread or process, which is stopped.
+    fn clone_real(&self, flags: i32) -> nix::Result<RealId> {
+        let real = RealId::from_raw(self.call(libc::SYS_clone, &[flags as u64])? as i32);
+        wait_for(Some(real)).map(|_| real)
+    }
+
+    fn complete(&mut self, completion: Completion) {
+        let registers = &mut self.registers;
+        match completion {
+            Completion::Return(value) => registers.rax = value.cast_unsigned(),
+            Completion::Restart => {
+                registers.rip -= stub::SYSCALL_BYTES;
+                registers.rax = registers.orig_rax;
+            }
+            Completion::Unchanged => {}
+        }
+        registers.orig_rax = NO_CALL;
+    }
+}
+
+fn wait_for(thread: Option<RealId>) -> nix::Result<WaitStatus> {
+    loop {
+        match waitpid(thread, Some(OWN_TRACEES)) {
+            Err(Errno::EINTR) => {}
+            status => return status,
+        }
+    }
+}
+
+fn reap(thread: RealId) {
+    while !matches!(wait_for(Some(thread)), Ok(WaitStatus::Exited(..) | WaitStatus::Signaled(..)) | Err(Errno::ECHILD))
+    {
+        _ = ptrace::cont(thread, None);
+    }
+}
+
+fn raw<T>(result: nix::Result<T>) -> Result<T, i32> {
+    result.map_err(|errno| errno as i32)
+}
+
+impl Tracees {
+    pub fn new(tools: Rc<Tools>, root: Arc<Root>) -> Self {
+        Self {
+            threads: BTreeMap::new(),
+            processes: BTreeMap::new(),
+            real_files: real_files::RealFiles::new(Arc::clone(&tools.listings), root),
+            mirrors: Default::default(),
+            processor: Default::default(),
+            tools,
+            shortage: None,
+        }
+    }
+
+    pub fn root(&self) -> &Arc<Root> {
+        &self.real_files.root
+    }
+
+    fn thread(&mut self, id: Tid) -> nix::Result<&mut Thread> {
+        self.threads.get_mut(&id).ok_or(Errno::ESRCH)
+    }
+
+    /// Returns the id of a thread's process, or 0.
+    pub fn process_id(&self, id: Tid) -> Pid {
+        self.threads.get(&id).map_or(0, |thread| thread.process)
+    }
+
+    pub fn borrows_memory(&mut self, id: Tid) -> bool {
+        self.process_of(id).is_ok_and(|process| process.borrows_memory)
+    }
+
+    fn process_of(&mut self, id: Tid) -> nix::Result<&mut Process> {
+        let pid = self.thread(id)?.process;
+        self.processes.get_mut(&pid).ok_or(Errno::ESRCH)
+    }
+
+    /// Gives the only process, which has one thread, another id.
+    pub fn renumber(&mut self, pid: Pid) {
+        self.processes = std::mem::take(&mut self.processes).into_values().map(|process| (pid, process)).collect();
+        let threads = std::mem::take(&mut self.threads).into_values();
+        self.threads = threads.map(|thread| (pid, Thread { process: pid, ..thread })).collect();
+    }
+
+    /// Completes a thread's last step, and runs it until its next one. Also returns where that one is.
+    pub fn resume(&mut self, id: Tid, completion: Completion, time: &mut Time) -> nix::Result<(Step, u64)> {
+        if let Some(what) = self.shortage.take() {
+            return Ok((Step::Stopped(Stop::Unsupported(what)), 0));
+        }
+        let thread = self.thread(id)?;
+        let real = thread.real;
+        thread.complete(completion);
+        ptrace::setregs(real, thread.registers)?;
+        self.tools.clocks.set(time.page);
+        self.tools.progress.thread.store(real.as_raw(), Relaxed);
+        self.tools.progress.steps.fetch_add(1, Relaxed);
+        let step = self.run_to_step(id, &mut time.counter);
+        self.tools.progress.thread.store(0, Relaxed);
+        time.page = self.tools.clocks.get();
+        Ok((step?, self.thread(id)?.registers.rip))
+    }
+
+    fn run_to_step(&mut self, id: Tid, counter: &mut u64) -> nix::Result<Step> {
+        let real = self.thread(id)?.real;
+        let loader = self.process_of(id)?.loader;
+        let mut found = self.leave_switch_point(id, counter)?.map_or_else(|| self.repeat_lap(id), Ok)?;
+        let mut probes = 0;
+        let step = loop {
+            let status = match std::mem::replace(&mut found, spin::Found::Nothing) {
+                spin::Found::Spinning => break Step::Spinning,
+                spin::Found::Stop(status) => status,
+                spin::Found::Nothing => ptrace::cont(real, None).and_then(|()| self.wait(id))?,
+            };
+            let it = self.fetch_registers(id)?;
+            match status {
+                WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_SECCOMP) => {
+                    break Step::Call(Call(it.orig_rax.cast_signed(), [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9]));
+                }
+                _ if self.tools.progress.is_stuck.load(Relaxed) => {
+                    break Step::Stopped(Stop::Unsupported(self.describe_address(real, it.rip)));
+                }
+                WaitStatus::Stopped(_, PROBE) => {
+                    found = self.look_for_spin(id, probes)?;
+                    probes += 1;
+                }
+                WaitStatus::Stopped(_, Signal::SIGTRAP) if let Some(step) = self.arrive_at_switch_point(id)? => {
+                    break step;
+                }
+                WaitStatus::Stopped(_, Signal::SIGSEGV) if self.processor.emulate(real, it, loader, counter)? => {}
+                WaitStatus::Stopped(_, signal) if FAULTS.contains(&signal) => {
+                    break Step::Fault { signal: signal as i32, code: ptrace::getsiginfo(real)?.si_code };
+                }
+                // Any other real signal comes from outside the simulation.
+                _ => {}
+            }
+        };
+        Ok(step)
+    }
+
+    /// If the last step has ended because its thread made no system call, returns for how long.
+    pub fn take_stuck(&self) -> Option<Duration> {
+        self.tools.progress.is_stuck.swap(false, Relaxed).then_some(self.tools.progress.timeout)
+    }
+
+    fn fetch_registers(&mut self, id: Tid) -> nix::Result<Registers> {
+        let thread = self.thread(id)?;
+        thread.registers = ptrace::getregs(thread.real)?;
+        Ok(thread.registers)
+    }
+
+    /// Waits for a thread to stop. Only something outside the simulation, such as a lack of memory, can end it.
+    fn wait(&mut self, id: Tid) -> nix::Result<WaitStatus> {
+        match wait_for(Some(self.thread(id)?.real))? {
+            WaitStatus::Exited(..) | WaitStatus::Signaled(..) => Err(Errno::ESRCH),
+            status => Ok(status),
+        }
+    }
+
+    fn clone_thread(&mut self, id: Tid, spawn: Spawn) -> nix::Result<()> {
+        let parent = self.thread(id)?;
+        let real = parent.clone_real(match spawn {
+            Spawn { is_thread: true, .. } => NEW_THREAD,
+            Spawn { shares_memory: true, .. } => NEW_PROCESS | libc::CLONE_VM,
+            Spawn { .. } => NEW_PROCESS,
+        })?;
+        let registers = Registers {
+            rax: 0,
+            rsp: spawn.stack.unwrap_or(parent.registers.rsp),
+            fs_base: spawn.storage.unwrap_or(parent.registers.fs_base),
+            ..parent.registers
+        };
+        let pid = if spawn.is_thread { parent.process } else { spawn.id };
+        self.threads.insert(spawn.id, Thread::new(real, pid, registers));
+        if !spawn.is_thread {
+            let child = Process { real, borrows_memory: spawn.shares_memory, ..self.process_of(id)?.clone() };
+            self.processes.insert(pid, child);
+        }
+        Ok(())
+    }
+}
+
+impl Tracer for Tracees {
+    fn lower(&mut self) -> &mut dyn Lower {
+        &mut self.real_files
+    }
+
+    fn shared_memory(&mut self) -> &mut dyn SharedMemory {
+        &mut self.mirrors
+    }
+
+    fn execute(&mut self, id: Tid, Call(number, arguments): Call) -> Result<u64, i32> {
+        raw(self.thread(id).and_then(|thread| thread.call(number, &arguments)))
+    }
+
+    fn map(&mut self, id: Tid, source: &Source, request: MapRequest) -> Result<u64, i32> {
+        if request.protection & libc::PROT_EXEC as u32 != 0 {
+            raw(self.process_of(id))?.switch_points.edition = None;
+        }
+        raw(self.map_file(id, source, request))
+    }
+
+    fn spawn(&mut self, id: Tid, spawn: Spawn) -> Result<(), i32> {
+        raw(self.clone_thread(id, spawn).inspect_err(|errno| {
+            self.shortage = Some(format!("more threads or processes than this machine allows ({})", errno.desc()));
+        }))
+    }
+
+    fn exec(&mut self, id: Tid, executable: &Executable) -> Result<(), i32> {
+        raw(self.replace_program(id, executable))
+    }
+
+    fn enter_handler(&mut self, id: Tid, completion: Completion, handler: &Handler<'_>) -> Result<(), i32> {
+        raw(self.thread(id).and_then(|thread| thread.enter_handler(completion, handler)))
+    }
+
+    fn leave_handler(&mut self, id: Tid) -> Result<u64, i32> {
+        raw(self.thread(id).and_then(Thread::leave_handler))
+    }
+
+    fn limit_memory(&mut self, process: Pid, resource: u32, bytes: u64) -> Result<(), i32> {
+        memory::limit(self.processes.get(&process).ok_or(libc::ESRCH)?.real, resource, bytes)
+    }
+
+    fn memory_map(&self, process: Pid, name: &dyn Fn(Node) -> String) -> String {
+        self.processes
+            .get(&process)
+            .map(|process| regions::describe(process.real, self.root(), name))
+            .unwrap_or_default()
+    }
+
+    fn command_line(&self, process: Pid) -> Vec<u8> {
+        self.processes
+            .get(&process)
+            .and_then(|traced| std::fs::read(format!("/proc/{}/cmdline", traced.real)).ok())
+            .unwrap_or_default()
+    }
+
+    fn auxiliary_vector(&self, process: Pid) -> Vec<u8> {
+        self.processes.get(&process).map(|process| process.auxiliary_vector.clone()).unwrap_or_default()
+    }
+
+    fn remove_switch_point(&mut self, id: Tid) {
+        if let Err(errno) = self.clear_switch_point(id) {
+            self.shortage = Some(format!("code that could not be changed ({})", errno.desc()));
+        }
+    }
+
+    fn end_thread(&mut self, id: Tid) {
+        // The first thread stands for its process, and so stays.
+        if !self.processes.contains_key(&id)
+            && let Some(thread) = self.threads.remove(&id)
+        {
+            _ = thread.call(libc::SYS_exit, &[]);
+        }
+    }
+
+    fn end_process(&mut self, process: Pid) {
+        let Some(ended) = self.processes.remove(&process) else { return };
+        let threads: Vec<_> =
+            self.threads.extract_if(.., |_, thread| thread.process == process).map(|(_, thread)| thread.real).collect();
+        if ended.is_alive() {
+            _ = kill(ended.real, Signal::SIGKILL);
+            threads.into_iter().rev().for_each(reap);
+        }
+    }
+}
+
+impl Drop for Tracees {
+    fn drop(&mut self) {
+        while let Some(&process) = self.processes.keys().next() {
+            self.end_process(process);
+        }
+    }
+}

@@ -1,0 +1,150 @@
+//! Breakpoints at which a thread can lose its turn, although it makes no system call.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::sys::ptrace;
+use nix::sys::signal::Signal;
+use nix::sys::wait::WaitStatus;
+use rumormill_core::facts::Site;
+use rumormill_kernel::linux::{Step, Tid};
+
+use super::spin::Found;
+use super::{RealId, Tracees, regions};
+
+/// The instruction `int3`.
+const BREAKPOINT: u8 = 0xcc;
+
+/// The switch points of one process.
+#[derive(Clone, Default)]
+pub struct SwitchPoints {
+    /// The index of each, and the byte that its breakpoint has replaced, by its address.
+    originals: Rc<BTreeMap<u64, (usize, u8)>>,
+    /// How often the process has come to each, or `None` if it is removed.
+    passes: BTreeMap<u64, Option<u32>>,
+    /// The sites of those that are a server's [functions](crate::machine::function_sites).
+    sites: Rc<BTreeMap<u64, Site>>,
+    /// Which choice of functions it has, unless it has loaded more code since.
+    pub edition: Option<u64>,
+}
+
+impl SwitchPoints {
+    fn original_at(&self, address: u64) -> Option<u8> {
+        self.originals.get(&address).map(|(_, byte)| *byte).filter(|_| self.passes.get(&address) != Some(&None))
+    }
+}
+
+/// Replaces a byte of code, and returns the old one.
+fn swap(thread: RealId, address: u64, byte: u8) -> nix::Result<u8> {
+    let mut word = ptrace::read(thread, address as ptrace::AddressType)?.to_le_bytes();
+    let old = std::mem::replace(&mut word[0], byte);
+    ptrace::write(thread, address as ptrace::AddressType, i64::from_le_bytes(word)).map(|()| old)
+}
+
+impl Tracees {
+    /// Sets breakpoints in a thread's executable, at these distances from its entry point.
+    pub fn set_switch_points(&mut self, id: Tid, offsets: impl Iterator<Item = i64>) -> nix::Result<()> {
+        let process = self.process_of(id)?;
+        let (words, _) = process.auxiliary_vector.as_chunks();
+        let mut entries = words.chunks(2).map(|entry| [entry[0], entry[1]].map(u64::from_ne_bytes));
+        let [_, entry] = entries.find(|[kind, _]| *kind == libc::AT_ENTRY).ok_or(Errno::ENOEXEC)?;
+        let addresses = offsets.map(|offset| entry.wrapping_add_signed(offset)).enumerate();
+        let originals =
+            addresses.map(|(index, address)| Ok((address, (index, swap(process.real, address, BREAKPOINT)?))));
+        process.switch_points.originals = Rc::new(originals.collect::<nix::Result<_>>()?);
+        Ok(())
+    }
+
+    /// Sets breakpoints at these groups of the functions in a thread's process. Earlier ones stay.
+    pub fn break_at_functions(&mut self, id: Tid, groups: u64, edition: u64) -> nix::Result<()> {
+        let root = Arc::clone(self.root());
+        let real = self.thread(id)?.real;
+        let tools = Rc::clone(&self.tools);
+        let process = self.process_of(id)?;
+        let points = &mut process.switch_points;
+        if process.borrows_memory || points.edition.replace(edition) == Some(edition) {
+            return Ok(());
+        }
+        let regions = regions::read(real, "maps").map_err(|_| Errno::ESRCH)?;
+        for region in regions.iter().filter(|region| region.access == "r-xp") {
+            let mapped = region.offset..region.offset + region.length();
+            let functions = tools.functions.of(&region.path, &root);
+            for function in
+                functions.iter().filter(|function| function.group & groups != 0 && mapped.contains(&function.offset))
+            {
+                let address = region.range.start + function.offset - region.offset;
+                let original = swap(real, address, BREAKPOINT)?;
+                if original != BREAKPOINT {
+                    Rc::make_mut(&mut points.originals).insert(address, (0, original));
+                    Rc::make_mut(&mut points.sites).insert(address, function.site.clone());
+                    points.passes.remove(&address);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns an address of code with its function, or else its file.
+    pub(super) fn describe_address(&self, thread: RealId, address: u64) -> String {
+        let regions = regions::read(thread, "maps").unwrap_or_default();
+        let Some(region) =
+            regions.iter().find(|region| region.range.contains(&address) && region.path.starts_with('/'))
+        else {
+            return format!("{address:#x}");
+        };
+        let offset = address - region.range.start + region.offset;
+        let functions = self.tools.functions.of(&region.path, self.root());
+        let function =
+            functions.iter().filter(|function| function.offset <= offset).max_by_key(|function| function.offset);
+        match function {
+            Some(function) => format!("{address:#x}, in the function {}", function.site.object()),
+            None => format!("{address:#x}, in {}", self.root().path_in_host(&region.path)),
+        }
+    }
+
+    /// Returns the site of the function at whose breakpoint a thread stands.
+    pub fn function_at(&mut self, id: Tid) -> Option<Site> {
+        let address = self.thread(id).ok()?.registers.rip;
+        self.process_of(id).ok()?.switch_points.sites.get(&address).cloned()
+    }
+
+    /// If a thread's `SIGTRAP` is that of a switch point, moves the thread back to it.
+    pub(super) fn arrive_at_switch_point(&mut self, id: Tid) -> nix::Result<Option<Step>> {
+        let address = self.thread(id)?.registers.rip.wrapping_sub(size_of_val(&BREAKPOINT) as u64);
+        let points = &mut self.process_of(id)?.switch_points;
+        let Some(&(index, _)) = points.originals.get(&address) else { return Ok(None) };
+        let passes = points.passes.get(&address).copied().flatten().unwrap_or(0) + 1;
+        points.passes.insert(address, Some(passes));
+        self.thread(id)?.registers.rip = address;
+        Ok(Some(Step::SwitchPoint { index, passes }))
+    }
+
+    /// If a thread stands at a switch point, lets it execute the original instruction.
+    pub(super) fn leave_switch_point(&mut self, id: Tid, counter: &mut u64) -> nix::Result<Option<Found>> {
+        let (real, address) = self.thread(id).map(|thread| (thread.real, thread.registers.rip))?;
+        let Some(original) = self.process_of(id)?.switch_points.original_at(address) else { return Ok(None) };
+        swap(real, address, original)?;
+        let mut found = self.step_over_instruction(id)?.break_value().unwrap_or(Found::Nothing);
+        // An instruction such as `rdtsc` faults, and can be recognized only while the breakpoint is gone.
+        if let Found::Stop(WaitStatus::Stopped(_, Signal::SIGSEGV)) = found {
+            let registers = self.fetch_registers(id)?;
+            let loader = self.process_of(id)?.loader;
+            if self.processor.emulate(real, registers, loader, counter)? {
+                found = Found::Nothing;
+            }
+        }
+        swap(real, address, BREAKPOINT)?;
+        Ok(Some(found))
+    }
+
+    pub(super) fn clear_switch_point(&mut self, id: Tid) -> nix::Result<()> {
+        let (real, address) = self.thread(id).map(|thread| (thread.real, thread.registers.rip))?;
+        let points = &mut self.process_of(id)?.switch_points;
+        swap(real, address, points.original_at(address).ok_or(Errno::EINVAL)?)?;
+        points.passes.insert(address, None);
+        Ok(())
+    }
+}
