@@ -45,3 +45,5 @@ mod supervised;
 #[path = "../support/mod.rs"]
 mod support;
 mod sweep;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod wording;
