@@ -5,6 +5,7 @@ mod code;
 mod dependencies;
 mod determinism;
 mod guide;
+mod layers;
 mod packages;
 mod profiles;
 mod tidy;
