@@ -218,3 +218,14 @@ fn hole_punching_connects_all_but_symmetric_nats() {
         serde_json::json!(["all port-restricted", 0.0, 100.0]).as_array().unwrap()[..]
     );
 }
+
+#[test]
+fn the_claims_about_attacks_and_swarms_hold() {
+    for name in ["attacks", "swarm"] {
+        assert_eq!(
+            run(folder().path(), ["reproduce", name, "--quick", "--json"]).expect(0).json()["holds"],
+            true,
+            "{name}"
+        );
+    }
+}

@@ -108,13 +108,16 @@ fn eclipse_table(tallies: &[Tally]) -> Table {
     let mut columns = vec![("attackers", Unit::Number)];
     columns.extend(ECLIPSES.map(|(name, ..)| (name, Unit::Number)));
     let mut table = Table::new("Correct successors at honest nodes under an eclipse attack", &columns);
-    let mut helps = true;
+    let mut is_defended = true;
+    // In a small ring, a few attackers may have no honest neighbor to mislead.
+    let mut does_harm = false;
     for (share, runs) in SHARES.iter().zip(tallies.chunks(ECLIPSES.len())) {
         let fractions: Vec<f64> = runs.iter().map(Tally::correct_successors).collect();
-        helps &= fractions[1] > 0.99 && fractions[0] < fractions[1];
+        is_defended &= fractions[1] > 0.99 && fractions[0] <= fractions[1];
+        does_harm |= fractions[0] < 0.9;
         table.row([*share].into_iter().chain(fractions).map(Cell::from));
     }
-    table.claim("verifying omitted successors almost eliminates the attack", helps);
+    table.claim("verifying omitted successors almost eliminates the attack", does_harm && is_defended);
     table
 }
 
