@@ -156,3 +156,19 @@ async fn large_run_frames_respect_size_limit() {
     lab.ask("POST", &format!("/api/runs/{run}/stop"), None).await;
     lab.end(&run).await;
 }
+
+/// The lab draws all calls in advance, and then runs the concrete plan.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[tokio::test(flavor = "multi_thread")]
+async fn a_mistake_in_a_workload_ends_the_run_with_its_reason() {
+    let lab = Lab::new().await;
+    let folder = lab.folder.path().join("experiments");
+    std::fs::create_dir(&folder).unwrap();
+    std::fs::write(folder.join("w.py"), "def operation(id): return 'a'\ndef check(history): pass").unwrap();
+    let source = r#"experiment(title = "t", faults = [at("0s", clients(1, "1s"))],
+        protocol = servers([host("c", ["sleep", "100"], client = True)], workload = "w.py"))"#;
+    std::fs::write(folder.join("mistaken.star"), source).unwrap();
+    let run = lab.start(json!({ "experiment": "mistaken", "values": {} })).await;
+    let end = lab.end(&run).await;
+    assert!(end.to_string().contains("return a pair"), "{end}");
+}

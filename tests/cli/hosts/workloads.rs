@@ -149,15 +149,6 @@ fn a_mistake_in_a_workload_gives_no_verdict() {
     }
 }
 
-#[test]
-fn a_mistake_in_a_drawn_call_also_ends_the_replay_of_its_concrete_plan() {
-    let folder = folder();
-    fs::write(folder.path().join("w.py"), "def operation(id): return 'a'\ndef check(history): pass").unwrap();
-    simulate(folder.path(), "w.py", "pass").expect(2);
-    rumormill(folder.path(), "run t.star --record=runs").expect(2);
-    rumormill(folder.path(), "replay latest").expect(0).expect_stdout(&["identical"]);
-}
-
 const MIXED: &str = r#"
 import random
 from rumormill.checks import one_of
