@@ -106,3 +106,35 @@ fn rumor_mongering_traffic_matches_demers_paper() {
         json["tables"][0]["rows"].as_array().unwrap().iter().map(|row| row[4].as_f64().unwrap()).collect();
     assert!((1.6..1.8).contains(&traffic[0]) && (6.4..7.0).contains(&traffic[4]), "{traffic:?}");
 }
+
+#[test]
+fn each_policy_and_metric_of_the_overlay_connects_its_peers() {
+    let policies = ["policy=min-max", "policy=variable", "policy=coverage"];
+    for option in policies.into_iter().chain(["metric=load", "metric=bandwidth", "sample=5", "measure=coordinates"]) {
+        let line = format!("run overlay --peers=8 --crashes=0 --seed=7 --{option} --check=all --no-record");
+        run(folder().path(), line.split(' ')).expect(0).expect_stdout(&["7 checked, 6 hold"]);
+    }
+}
+
+#[test]
+fn the_overlay_raft_and_the_ring_answer_their_requests() {
+    let folder = folder();
+    let command = |line: &str| run(folder.path(), shlex::split(line).unwrap());
+    let indicated = |name: &str| {
+        let table = command("export latest --format csv").expect(0).out;
+        table.lines().filter(|row| row.contains(",indicated,") && row.split(',').nth(7) == Some(name)).count()
+    };
+    command("run overlay --peers=8 --crashes=0 --seconds=30 --seed=7 --cheaters=2 --packets=3 --disjoint-paths=2")
+        .expect(0);
+    let packets = indicated("Got");
+    assert!(packets > 0 && indicated("Doubted") > 0);
+    command("branch latest --at 25s --request '1: explain' --request '1: send 7 hello'").expect(0);
+    assert!(indicated("Explained") == 1 && indicated("Got") > packets);
+
+    command("run raft --entries=10 --crashes=0 --lose-disk=false --seed=7").expect(0);
+    let changes = indicated("Members");
+    command("branch latest --at 1500ms --time-limit 3s --request '*: read' --request '*: remove 3'");
+    assert!(indicated("Read") > 0 && indicated("Members") > changes);
+
+    command("run ring --peers=10 --lookups=5 --routing=recursive --no-record").expect(0);
+}

@@ -47,6 +47,12 @@ fn the_data_option_reads_and_validates_a_folder() {
     fs::write(folder.path().join("ratings.csv"), "userId,movieId,rating,timestamp\n1,5,4,9\n2,5,9,9\n").unwrap();
     let output = run(folder.path(), ["movies", "--data", ".", "average", "Alien"]).expect(2);
     output.expect_stderr(&["ratings.csv, line 3", "a rating from 0 to 5"]);
+
+    fs::write(folder.path().join("movies.dat"), "5::Alien (1979)::Horror\n").unwrap();
+    fs::write(folder.path().join("ratings.dat"), "1::5::4::9\n2::5::3::9\n").unwrap();
+    let zip = ["-m", "zipfile", "-c", "ml.zip", "movies.dat", "ratings.dat"];
+    assert!(std::process::Command::new("python3").args(zip).current_dir(folder.path()).status().unwrap().success());
+    run(folder.path(), ["movies", "--data", "ml.zip", "average", "Alien"]).expect(0).expect_stdout(&["3.50 from 2"]);
 }
 
 #[test]

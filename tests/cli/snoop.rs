@@ -91,6 +91,7 @@ fn snoop_produces_recording_and_sequence_diagram() {
     let links = Links::open(folder.path().join("links"), ([127, 0, 0, 1], 0).into(), &[]);
     let links = runtime.block_on(links).unwrap();
     let _presence = links.announce().unwrap();
+    let contact = links.contact().to_string();
     runtime.spawn(publish_trace(links, key.parse().unwrap()));
     let asked = ["snoop", "trace", "--key", &key, "--find", "mdns", "--at", "127.0.0.1"];
     let wanted = ["--for", "5s", "--mermaid", "--record", "runs"];
@@ -101,6 +102,10 @@ fn snoop_produces_recording_and_sequence_diagram() {
     let shown = run(folder.path(), ["show", "latest", "--json"]).expect(0).json();
     assert_eq!((&shown["run"]["peers"], &shown["run"]["outcome"]), (&2.into(), &"completed".into()), "{shown:#}");
     assert!(shown["run"]["messages"]["delivered"].as_u64() > Some(0), "{shown:#}");
+
+    let words =
+        ["snoop", "trace", "--key", &key, "--join", &contact, "--signal", "GO", "--name", "east", "--for", "5s"];
+    run(folder.path(), words).expect(0).expect_stdout(&["red->green"]);
 }
 
 #[test]

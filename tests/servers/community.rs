@@ -112,7 +112,15 @@ fn revocation_undoes_the_posts_of_a_disconnected_member() {
     alice.until_it_reads(&["welcome", "thanks", "spam"]);
     assert!(bob.run(&["undo", post["id"].as_str().unwrap()]).expect(1).err.contains("lacks the permission"));
     alice.json(&["undo", post["id"].as_str().unwrap()]);
-    [alice, bob, carol].iter().for_each(|node| node.until_it_reads(&["welcome", "thanks"]));
+    [&alice, &bob, &carol].iter().for_each(|node| node.until_it_reads(&["welcome", "thanks"]));
+
+    alice.json(&["close"]);
+    alice.json(&["grant", carol.get("member"), "--permissions", "undo"]);
+    carol.until("status", |status| status["permissions"] == json!(["undo"]));
+    for text in ["old status", "new status"] {
+        alice.json(&["post", "--type", "status", text]);
+    }
+    carol.until_it_reads(&["welcome", "thanks", "new status"]);
 }
 
 #[test]

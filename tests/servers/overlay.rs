@@ -95,6 +95,9 @@ fn a_connection_survives_the_crash_of_its_relays() {
     (0..100).for_each(|nth| send_line(format!("line {nth}")));
     send_line("a long one ".repeat(200_000));
 
+    let forwards = run(folder.path(), ["overlay", "forwards", "--server", first.says("http")]);
+    forwards.expect(0).expect_stdout(&[far.says("name"), "over the overlay"]);
+
     // Kill both neighbors at once. One of them relays the connection.
     others.retain_mut(|node| {
         let carries = links.contains(&node.says("name").into());

@@ -84,3 +84,13 @@ fn tracker_exits_cleanly_on_signal_or_invalid_input() {
     signal(plain.id(), "INT");
     assert!(finish(plain).expect(130).out.contains("nodes register at 127.0.0.1:"));
 }
+
+#[test]
+fn a_tracker_limits_its_nodes_and_those_in_a_reply() {
+    let folder = folder();
+    let line = "tracker --listen 127.0.0.1:0 --nodes 2 --reply-nodes 1 --json";
+    let mut child = Running::spawn(rumormill(folder.path()).args(line.split(' ')));
+    let small = Tracker { ready: child.json_line(), child };
+    let replies = [7000, 7002, 7004].map(|port| small.send_line(&format!("REG@127.0.0.1:{port}")));
+    assert_eq!(replies[1..], ["REG@127.0.0.1:7002#", "NACK@FULL"]);
+}

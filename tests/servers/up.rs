@@ -94,7 +94,8 @@ fn omitted_settings_keep_their_stored_values() {
         let text = std::fs::read_to_string(folder.path().join("shop/cluster.json")).unwrap();
         serde_json::from_str::<Value>(&text).unwrap()["settings"].clone()
     };
-    let first = settings(&[&made[..], &["--busy-poll", "50us"]].concat());
+    let first = settings(&[&made[..], &["--busy-poll", "50us", "--delta", "40s"]].concat());
+    assert_eq!(first["delta_ms"], 40_000);
     assert_eq!((&first["lease_ms"], &first["busy_poll_us"]), (&json!(5_000), &json!(50)));
     assert_eq!(settings(&["--dir", "shop"]), first);
     let last = settings(&["--dir", "shop", "--lease", "none", "--busy-poll", "0"]);

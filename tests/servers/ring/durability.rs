@@ -91,6 +91,8 @@ fn restarted_ring_serves_reads_only_with_quorum() {
     let is_missing =
         || (request(first.address(), "", "GET", "/v1/keys/never-written", None).status == 404).then_some(());
     assert!(eventually(TIMEOUT, is_missing).is_some());
+    drop((first, damaged));
+    check(&Node::start(folder.path(), &["--dir", "0", "--bootstrap"]), "after --bootstrap");
 }
 
 #[test]

@@ -209,6 +209,7 @@ fn stored_folder_is_readable_from_restarted_node() {
     assert_eq!(again["hash"], put["hash"]);
     assert!(again["found"].as_u64() > Some(30), "{again}");
     assert_eq!(two.run_json(&["get", key, "--output", "copy"]).expect(0).json()["files"], 0);
+    assert_eq!(three.run_json(&["watch", "--for", "1ms"]).expect(0).json()["nodes"], 3);
 }
 
 #[tokio::test]

@@ -97,6 +97,7 @@ fn gc_keeps_referenced_blocks_even_when_nodes_are_offline() {
     await_ring(&nodes);
     let refused = || nodes[0].run(&["gc"]).expect(1).err.contains("lacks 2 of its former nodes").then_some(());
     assert!(eventually(TIMEOUT, refused).is_some());
+    assert!(!nodes[0].run(&["gc", "--forget-absent"]).err.contains("former nodes"));
 }
 
 #[tokio::test]

@@ -116,6 +116,8 @@ fn trash_keeps_files_restorable_within_retention_limits() {
     setup.sync("a");
     setup.once("b", &["--trash-size=10"]).expect(0);
     assert_eq!(setup.trashed("b"), ["stays"]);
+    setup.once("b", &["--trash-for=1ms"]).expect(0);
+    assert!(setup.trashed("b").is_empty());
 }
 
 #[test]
