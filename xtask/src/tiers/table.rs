@@ -103,7 +103,11 @@ pub const FULL: &[&str] = &[
     "rumormill::cli real_servers::etcd_",
     "rumormill::cli real_servers::serves_after_a_crash_and_repeats::",
     "rumormill::cli real_servers::zookeeper_",
-    // Long searches.
+    // Long searches, of which a shorter one is in another tier.
+    "python test_server_bugs.py::test_a_bug_is_found_only_with_its_tactics",
+    "rumormill::cli documented::bug_searches::dht_",
+    "rumormill::cli documented::bug_searches::other_",
+    "rumormill::cli documented::bug_searches::python_",
     "rumormill::cli hosts::strikes::a_longer_search_splits_the_broadcast",
     "rumormill-bugs::search explanations_show_the_cause_of_90_percent",
     "rumormill-bugs::search long_search_finds::",
