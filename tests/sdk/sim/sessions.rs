@@ -110,7 +110,10 @@ fn streams(seed: u64, plan: Plan) -> Settings {
 }
 
 fn under_nemesis(seed: u64) -> Settings {
-    let mut settings = streams(seed, Plan::default().with_fault(ms(0), SESSIONS.1).with_nemesis(Nemesis::new(ms(600))));
+    // A message that is lost five times arrives after 16 latencies of up to 50 ms, and holds up its session until then.
+    let mut nemesis = Nemesis::new(ms(600));
+    nemesis.settle = ms(1_500);
+    let mut settings = streams(seed, Plan::default().with_fault(ms(0), SESSIONS.1).with_nemesis(nemesis));
     settings.plan.disk.latency = ms(seed % 3 * 10);
     settings
 }
