@@ -39,6 +39,7 @@ fn a_bare_asyncio_file_shares_its_globals_unless_it_is_isolated() {
     std::fs::write(folder.path().join("hosts.py"), source).unwrap();
     let shared = run(folder.path(), ["run", "hosts.py", "--nemesis=0s"]).expect(0);
     assert!(shared.err.contains("a verdict can be wrong") && shared.err.contains("--isolate"), "{shared:#?}");
+    assert!(!shared.out.contains("0 of 0"), "{shared:#?}");
     for command in ["run", "explore"] {
         let isolated = run(folder.path(), [command, "hosts.py", "--nemesis=0s", "--isolate"]).expect(1);
         assert!(!isolated.err.contains("share their globals"), "{isolated:#?}");

@@ -38,6 +38,8 @@ fn a_server_that_prints_our_own_phrases_is_reported_as_a_crash() {
         let output = run(folder.path(), ["explore", "t.star", "--seeds=1..2"]).expect(1);
         assert!(output.out.contains("(SIGSEGV)") && output.out.contains("bad state"), "{output:#?}");
         assert!(fs::read_dir(folder.path().join("failures")).unwrap().count() > 0, "{phrase}");
+        let alone = run(folder.path(), ["run", "t.star", "--no-record"]).expect(1);
+        assert!(alone.out.contains("(SIGSEGV)") && !alone.out.contains("had not finished"), "{alone:#?}");
     }
 }
 

@@ -210,7 +210,7 @@ fn missed_faults(file: &RunFile, names: &Names, assessment: Option<&Assessment>)
 }
 
 /// Returns the rows that say what the clients and programs of a run have done.
-fn exercised(activity: &Activity) -> Vec<(&'static str, String)> {
+fn exercised(activity: &Activity, outcome: Outcome) -> Vec<(&'static str, String)> {
     let operations = activity.operations.iter().map(|(kind, Operations { invoked, succeeded, failed, .. })| {
         format!("{kind} {invoked} invoked, {succeeded} succeeded, {failed} failed")
     });
@@ -221,7 +221,8 @@ fn exercised(activity: &Activity) -> Vec<(&'static str, String)> {
     }
     let [unfinished, ended] = [&activity.unfinished, &activity.ended].map(|it| Vec::from_iter(it.keys().cloned()));
     let programs = [(unfinished, "had not finished"), (ended, "had no process left")];
-    let programs = programs.iter().filter(|(names, _)| !names.is_empty());
+    // A violation cuts the programs short, and one that has crashed would be listed as unfinished.
+    let programs = programs.iter().filter(|(names, _)| !names.is_empty() && outcome != Outcome::Violated);
     let programs: Vec<String> = programs.map(|(names, what)| format!("{} {what}", names.join(", "))).collect();
     let omitted = activity.omitted.iter().cloned().collect();
     let rows = [("operations", operations), ("programs", programs), ("kernel", omitted)].into_iter();
@@ -241,13 +242,13 @@ pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&Path>, a
     ));
     let mut table = output::plain_table();
     let mut row = |name: &str, value: String| _ = table.add_row([output::quiet_cell(name), value.into()]);
-    for (name, Target { met, peers, .. }) in &file.targets {
+    for (name, Target { met, peers, .. }) in file.targets.iter().filter(|(_, target)| target.peers > 0) {
         row(name, format!("met by {} of {}", output::count(*met), output::plural(*peers, "peer")));
     }
     if !file.checks.is_empty() {
         row("properties", properties(file, assessment));
     }
-    assessment.iter().flat_map(|it| exercised(&it.summary.activity)).for_each(|(name, text)| row(name, text));
+    assessment.iter().flat_map(|it| exercised(&it.summary.activity, outcome)).for_each(|(name, text)| row(name, text));
     let names = names(folder, assessment);
     missed_faults(file, &names, assessment).into_iter().for_each(|text| row("faults", text));
     let Messages { sent, delivered, dropped, bytes, .. } = file.messages;
