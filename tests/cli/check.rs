@@ -7,7 +7,7 @@ use crate::support::{folder, run};
 #[test]
 fn a_violation_is_reported_with_its_property_and_time() {
     let folder = folder();
-    let arguments = ["run", "flood-faults", "--anti-entropy", "no", "--seed", "3", "--peers", "10"];
+    let arguments = ["run", "flood-faults", "--anti-entropy", "no", "--seed", "3", "--peers", "10", "--signed=no"];
     let output = run(folder.path(), arguments).expect(1);
     assert!(output.out.contains("eventual_delivery at 60.0 s: peer "), "{}", output.out);
     let report = run(folder.path(), [&arguments[..], &["--json"]].concat()).expect(1).json();

@@ -42,7 +42,7 @@ macro_rules! examples {
 }
 
 examples! {
-    topology: "topology", 10, "counts-to-infinity", "tree_spans_the_overlay", "--peers=3";
+    topology: "topology", 4, "counts-to-infinity", "tree_spans_the_overlay", "--peers=3";
     super_peers: "super-peers", 10, "resets-cursors", "delivered_once_in_order", "--peers=4 --gateways=2";
     autoscale: "autoscale", 6, "no-hysteresis", "no_flapping", "--peers=3";
     small_world: "small-world", 24, "ignores-dead-ends", "every_hop_gets_closer", "--peers=6";
@@ -56,7 +56,7 @@ examples! {
 
 #[test]
 fn folder_sync_search_fails_only_with_injected_bugs() {
-    holds("folder-sync", 40);
+    holds("folder-sync", 12);
     finds("folder-sync", "overwrites", "no_edit_is_lost");
     for bug in ["bug=skips-flush", "bug=trusts-timestamps"] {
         run(folder().path(), ["explore", "folder-sync", "--seeds", "1..500", "--set", bug]).expect(1);

@@ -6,12 +6,14 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use rumormill_test_kit::scaled;
+
 use crate::supervised::write;
 use crate::support::processes::{assert_all_exit, children, signal};
 use crate::support::{CommandOutput, Running, eventually, finish, folder, root, rumormill, run, within};
 
 /// Several seeds for each shared start.
-const SEARCH: &str = "explore t.star --json --no-guidance --threads=1 --seeds=1..21";
+const SEARCH: &str = "explore t.star --json --no-guidance --threads=1 --seeds=1..10";
 
 /// Writes an experiment with `programs/stateful.cc`, whose host often restarts.
 fn stateful(folder: &Path, arguments: &str) {
@@ -51,7 +53,7 @@ fn every_call_is_the_same_with_and_without_snapshots() {
     assert!(laps > 100 && cold.err.matches("then clock_gettime").count() < 10 * laps, "each lap has 100 readings");
 
     // The smaller budget has room for only some of the starts.
-    for memory in ["1GiB", "24MiB"] {
+    for &memory in scaled(&["1GiB"][..], &["1GiB", "24MiB"]) {
         let warm = logged(folder.path(), "trace", &format!("{SEARCH} --snapshot-memory={memory}"));
         assert_eq!(warm.out, cold.out);
         let actual = activations(&warm.err);

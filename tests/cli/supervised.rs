@@ -54,18 +54,20 @@ fn processes_with(text: &str) -> usize {
 #[test]
 fn each_workload_passes_a_correct_node_and_fails_a_broken_one() {
     let (folder, node) = (folder(), source("examples/maelstrom/node.py"));
-    for (workload, anomaly) in [
+    let workloads = [
+        ("broadcast", "lost"),
+        ("lin-kv", "nonlinearizable"),
+        ("kafka", "inconsistent-offsets"),
         ("echo", "wrong-echo"),
         ("unique-ids", "duplicate-id"),
-        ("broadcast", "lost"),
         ("g-set", "lost"),
         ("g-counter", "wrong-count"),
         ("pn-counter", "wrong-count"),
-        ("lin-kv", "nonlinearizable"),
         ("txn-list-append", "incompatible-order"),
         ("txn-rw-register", "G"),
-        ("kafka", "inconsistent-offsets"),
-    ] {
+    ];
+    // `maelstrom::` runs all of them in real time.
+    for (workload, anomaly) in workloads.into_iter().take(scaled(3, workloads.len())) {
         nodes(folder.path(), workload, &["python3", &node, workload]);
         let found = run(folder.path(), ["explore", "t.star", "--json", "--seed=1", "--no-guidance"]).expect(0).json();
         assert!(found["checked"].as_array().unwrap().contains(&"valid_history".into()), "{workload}: {found:#}");

@@ -62,7 +62,7 @@ fn v1_child_reproduces_pinned_digest_and_effects() {
 fn search_reports_inconclusive_and_failing_runs_of_a_v1_child_process() {
     let project = project();
     // The search is inconclusive, because the protocol's only client makes too few calls.
-    let found = output(&project, "explore child --seeds 1..2 --threads 1", 3);
+    let found = output(&project, "explore child --seeds 1..2 --threads 1 --no-guidance", 3);
     assert_eq!((&found["held"], &found["inconclusive"]["gap"]), (&json!(2), &json!("no-success")));
     let failure = &output(&project, "explore batches --seeds 1..2 --threads 1 --pings-max 1", 1)["failure"];
     assert!(failure["violation"]["text"].as_str().unwrap().contains("too many pings"), "{failure:#}");

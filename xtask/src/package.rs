@@ -34,8 +34,12 @@ fn from_git(runner: &mut Runner, scratch: &Path) -> Result<()> {
     runner.run(installed(scratch).args(["run", "gossip"]).current_dir(scratch.join("gossip")))
 }
 
-/// Packages and verifies every crate, and installs them from a directory that stands in for the registry.
+/// Documents, packages and verifies every crate, and installs them from a directory that stands in for the registry.
 fn from_registry(runner: &mut Runner, scratch: &Path) -> Result<()> {
+    runner.run(
+        cargo().args(["doc", "--workspace", "--no-deps", "--lib", "--locked"]).env("RUSTDOCFLAGS", "-Dwarnings"),
+    )?;
+
     // Use a fresh target directory. Cargo caches packages by path and version, and would otherwise verify stale code.
     let (target, packages) = (scratch.join("target"), scratch.join("target/package"));
     let mut package = cargo();

@@ -21,9 +21,10 @@ fn election_is_safe_and_live_under_faults() {
         TERMS_BY_SEED.lock().unwrap().insert(world.seed, terms);
         terms > 0
     }));
-    Search::of(Subject::new(properties), 1..=200, election::settings).check().unwrap();
+    let seeds = rumormill_test_kit::scaled(40, 200);
+    Search::of(Subject::new(properties), 1..=seeds, election::settings).check().unwrap();
     let terms: usize = TERMS_BY_SEED.lock().unwrap().values().sum();
-    assert!(terms > 400, "the faults caused too few elections: {terms} leaders");
+    assert!(terms as u64 > 2 * seeds, "the faults caused too few elections: {terms} leaders");
 }
 
 #[test]
