@@ -2,15 +2,17 @@
 //!
 //! Replacement writes a hidden temporary file, fsyncs it, renames it, and fsyncs the directory. Readers see either the
 //! old content or the new, even after a crash. A failed write leaves no temporary file.
+//!
+//! Only a regular file is ever replaced. A symbolic link is followed, and a device or a FIFO gets the content written to it.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod process;
 pub mod token;
 
 use std::fs::File;
-use std::io::{self, Write};
+use std::io::{self, Seek, Write};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The permissions of a new file.
 #[derive(Clone, Copy, Debug)]
@@ -34,6 +36,12 @@ pub fn replace(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
 /// # Errors
 /// When `write` fails, or the file or its directory cannot be written.
 pub fn replace_with<T>(path: &Path, access: Access, write: impl FnOnce(&mut File) -> io::Result<T>) -> io::Result<T> {
+    let Some(path) = &replaceable(path)? else {
+        // `write` may seek and read back, and a reader should get nothing of a write that fails.
+        let mut staged = tempfile::tempfile()?;
+        let result = write(&mut staged)?;
+        return write_through(&mut staged, path).map(|()| result);
+    };
     let directory = parent(path);
     let create = |path: &Path| File::options().read(true).write(true).create_new(true).mode(access as u32).open(path);
     let mut temporary = tempfile::Builder::new().make_in(directory, create)?;
@@ -42,6 +50,37 @@ pub fn replace_with<T>(path: &Path, access: Access, write: impl FnOnce(&mut File
     temporary.persist(path)?;
     sync_directory(directory)?;
     Ok(result)
+}
+
+/// Returns the name under which a new file may replace `path`: the end of its chain of links, which need not exist.
+/// Returns `None` for what must be [written through](write_through).
+///
+/// # Errors
+/// When the links form a loop, or may not be followed.
+pub fn replaceable(path: &Path) -> io::Result<Option<PathBuf>> {
+    match std::fs::metadata(path) {
+        Ok(found) if !found.is_file() && !found.is_dir() => return Ok(None),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+        _ => {}
+    }
+    let mut path = path.to_path_buf();
+    while let Ok(target) = std::fs::read_link(&path) {
+        // Such a link stands for an open file, as `/dev/stdout` does, and not for its name.
+        if parent(&path).canonicalize()?.starts_with("/proc") {
+            return Ok(None);
+        }
+        path = parent(&path).join(target);
+    }
+    Ok(Some(path))
+}
+
+/// Copies a whole file to a device, a FIFO or an open file.
+///
+/// # Errors
+/// When that cannot be opened or written.
+pub fn write_through(content: &mut File, path: &Path) -> io::Result<()> {
+    content.rewind()?;
+    io::copy(content, &mut File::options().append(true).open(path)?).map(drop)
 }
 
 /// Creates a directory and its missing ancestors, durably.

@@ -131,12 +131,7 @@ pub fn save(kind: &str, mut input: impl Read, path: &Path) -> io::Result<u64> {
 /// # Errors
 /// As for [`save`].
 pub fn save_with(kind: &str, path: &Path, write: impl FnOnce(&mut File) -> io::Result<()>) -> io::Result<u64> {
-    // A symbolic link is followed rather than replaced, and a device is never replaced.
-    let path = path.canonicalize().unwrap_or_else(|_| path.to_path_buf());
-    if path.exists() && !path.is_file() {
-        return Err(io::Error::other("it is not a regular file; name one"));
-    }
-    rumormill_fs::replace_with(&path, rumormill_fs::Access::Private, |file| {
+    rumormill_fs::replace_with(path, rumormill_fs::Access::Private, |file| {
         write(file)?;
         file.rewind()?;
         read(kind, BufReader::new(&*file), |_, _| Ok(()))?;

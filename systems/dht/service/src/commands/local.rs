@@ -13,9 +13,6 @@ use crate::ring::Id;
 /// Maximum nesting depth of folders.
 pub(super) const DEPTH_MAX: usize = 64;
 
-/// Maximum length of a chain of symbolic links.
-const LINKS_MAX: usize = 40;
-
 /// A file reader that fails at EOF if the file has changed since it was opened.
 pub(super) struct Unchanged {
     file: File,
@@ -81,15 +78,20 @@ pub(super) fn size(source: &Path, depth: usize) -> anyhow::Result<u64> {
 
 /// Resolves a chain of symbolic links, whether or not the final target exists.
 pub(super) fn followed(path: &Path) -> PathBuf {
-    let next = |path: &PathBuf| Some(rumormill_fs::parent(path).join(fs::read_link(path).ok()?));
-    std::iter::successors(Some(path.to_path_buf()), next).take(LINKS_MAX).last().unwrap_or_default()
+    rumormill_fs::replaceable(path).ok().flatten().unwrap_or(path.into())
+}
+
+/// Whether a path is a device, a FIFO or an open file, which a download must not replace.
+fn is_stream(path: &Path) -> bool {
+    matches!(rumormill_fs::replaceable(path), Ok(None))
 }
 
 /// Returns the path of the hidden partial file for a download, which is unique to `target` and `hash`.
 pub(super) fn part_of(target: &Path, hash: Id) -> PathBuf {
     let name = target.file_name().unwrap_or_default().as_bytes();
     let tag = Id::of(&[name, &hash.to_bytes()].concat()).to_string();
-    rumormill_fs::parent(target).join(format!(".rumormill-{}.part", &tag[..16]))
+    let folder = if is_stream(target) { std::env::temp_dir() } else { rumormill_fs::parent(target).into() };
+    folder.join(format!(".rumormill-{}.part", &tag[..16]))
 }
 
 /// Opens a partial file for appending. If `target` exists, the partial file is created readable only by its owner.
@@ -100,6 +102,9 @@ pub(super) fn open_part(part: &Path, target: &Path) -> io::Result<File> {
 
 /// Durably replaces `target` with a finished download, preserving the target's permissions.
 pub(super) fn finish_part(file: &File, part: &Path, target: &Path) -> io::Result<()> {
+    if is_stream(target) {
+        return rumormill_fs::write_through(&mut file.try_clone()?, target).and(fs::remove_file(part));
+    }
     if let Ok(old) = fs::metadata(target) {
         file.set_permissions(Permissions::from_mode(old.mode() & 0o777))?;
         file.sync_all()?;
