@@ -1,42 +1,43 @@
 //! Keeps a supervisor and its processes on one core, which makes a system call more than twice as fast.
 
-use std::collections::BTreeMap;
-use std::sync::Mutex;
+use std::io::ErrorKind;
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 use nix::sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use nix::unistd::Pid;
-
-use crate::lock;
-
-/// The number of supervisors at work on each core.
-static LOADS: Mutex<BTreeMap<usize, u32>> = Mutex::new(BTreeMap::new());
 
 const THIS_THREAD: Pid = Pid::from_raw(0);
 
 /// Holds the calling thread on the least used core until it is dropped.
 pub(crate) struct Pin {
-    core: usize,
+    /// Tells the supervisors of all processes that the core is in use.
+    _seat: Option<UnixDatagram>,
     allowed: CpuSet,
+}
+
+/// Takes one of a core's seats. Its name is an abstract one, which Linux frees however its owner ends: see unix(7).
+fn take_seat(core: usize, seat: u32) -> std::io::Result<UnixDatagram> {
+    UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(format!("rumormill/core/{core}/{seat}"))?)
 }
 
 impl Pin {
     pub fn new() -> Self {
         let allowed = sched_getaffinity(THIS_THREAD).unwrap_or_default();
         let current = sched_getcpu().unwrap_or(0);
-        let mut loads = lock(&LOADS);
-        let cores = (0..CpuSet::count()).filter(|core| allowed.is_set(*core) == Ok(true));
-        let core =
-            cores.min_by_key(|core| (loads.get(core).copied().unwrap_or(0), *core != current)).unwrap_or(current);
-        *loads.entry(core).or_default() += 1;
+        let others = (0..CpuSet::count()).filter(|core| *core != current && allowed.is_set(*core) == Ok(true));
+        let cores = Vec::from_iter([current].into_iter().chain(others));
+        let mut attempts = (0..).flat_map(|seat| cores.iter().map(move |core| (*core, take_seat(*core, seat))));
+        let free = attempts.find(|(_, seat)| !seat.as_ref().is_err_and(|error| error.kind() == ErrorKind::AddrInUse));
+        let (core, seat) = free.map_or((current, None), |(core, seat)| (core, seat.ok()));
         let mut set = CpuSet::new();
         _ = set.set(core).and_then(|()| sched_setaffinity(THIS_THREAD, &set));
-        Self { core, allowed }
+        Self { _seat: seat, allowed }
     }
 }
 
 impl Drop for Pin {
     fn drop(&mut self) {
-        lock(&LOADS).entry(self.core).and_modify(|load| *load -= 1);
         _ = sched_setaffinity(THIS_THREAD, &self.allowed);
     }
 }
@@ -44,4 +45,14 @@ impl Drop for Pin {
 /// Moves a thread to the caller's core.
 pub(crate) fn fetch(thread: Pid) {
     _ = sched_getaffinity(THIS_THREAD).and_then(|set| sched_setaffinity(thread, &set));
+}
+
+#[test]
+fn a_seat_has_one_owner_at_a_time() {
+    // No machine has this core, so no search takes its seats.
+    let core = CpuSet::count() + std::process::id() as usize;
+    let seat = take_seat(core, 0).unwrap();
+    assert_eq!(take_seat(core, 0).unwrap_err().kind(), ErrorKind::AddrInUse);
+    assert!(take_seat(core, 1).is_ok());
+    drop(seat);
 }
