@@ -47,11 +47,18 @@ FILE_CALLS = (
     437,
 )
 
+# All forms of chmod, chown, utime, setxattr and removexattr. Landlock does not restrict these.
+METADATA_CALLS = (90, 91, 268, 452, 92, 93, 94, 260, 132, 235, 261, 280, 188, 189, 190, 463, 197, 198, 199, 466)
+
+# The request of ioctl with which chattr(1) sets a file's flags.
+IOCTL, FS_IOC_SETFLAGS = 16, 0x4008_6602
+
 WRITING_FLAGS = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 
 # The operations and results of a filter: see seccomp(2).
 LOAD, SKIP_UNLESS_EQUAL, SKIP_UNLESS_ANY_BIT, RETURN = 0x20, 0x15, 0x45, 0x06
 ALLOW, KILL_PROCESS, PERMISSION_DENIED = 0x7FFF_0000, 0x8000_0000, 0x5_0000 | 13
+SUCCEED_WITHOUT_EFFECT = 0x5_0000
 PR_SET_SECCOMP, PR_SET_NO_NEW_PRIVS, SECCOMP_MODE_FILTER = 22, 38, 2
 
 # The rights of landlock(7): WRITE_FILE, those from REMOVE_DIR to MAKE_SYM, and those that later versions have added.
@@ -119,7 +126,14 @@ def confine_thread(channel: int) -> None:
 
 def confine_process(channel: int, folder: str) -> bool:
     """Denies the network, and changes outside `folder`. Returns whether this Linux can do the latter."""
-    _install(_network_rules(channel, PERMISSION_DENIED))
+    _install(
+        [
+            *_network_rules(channel, PERMISSION_DENIED),
+            # A filter cannot see paths, and an error would stop a module that only tidies its own temporary files.
+            *(_always(call, SUCCEED_WITHOUT_EFFECT) for call in METADATA_CALLS),
+            _if_argument(IOCTL, 1, SKIP_UNLESS_EQUAL, FS_IOC_SETFLAGS, PERMISSION_DENIED),
+        ]
+    )
     try:
         version = _call(LANDLOCK_CREATE_RULESET, 0, 0, 1)
     except OSError:
