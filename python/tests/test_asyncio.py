@@ -487,3 +487,27 @@ def test_an_example_passes_and_repeats_its_digests_in_fresh_processes(tmp_path, 
 def test_a_search_of_the_aiohttp_example_checks_linearizability(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert "linearizable" in explore(EXAMPLES / "asyncio/aiohttp-register.star", range(2, 4))["checked"]
+
+
+def test_one_line_restarts_a_host_whose_main_fails(experiment):
+    source = script('open("starts", "a").write("x")\nassert len(open("starts").read()) == 3')
+    with pytest.raises(AssertionError, match='restart_policy = "on-failure"'):
+        explore(experiment(source, 'at("2s", wait())'))
+    assert run(experiment(source + '    restart_policy = "on-failure"'))["outcome"] == "completed"
+
+
+def test_one_line_allows_the_exception_of_a_task(experiment):
+    source = script("async def request(): raise KeyError\nasyncio.create_task(request())\nawait asyncio.sleep(1)")
+    with pytest.raises(AssertionError, match="allow_task_errors = True"):
+        explore(experiment(source))
+    assert run(experiment(source + "    allow_task_errors = True"))["outcome"] == "completed"
+
+
+def test_an_import_changes_no_mode_and_no_time_of_a_real_file(experiment, tmp_path):
+    (real := tmp_path / "real").touch(0o600)
+    before = real.stat()
+    source = (
+        f"import contextlib\nwith contextlib.suppress(OSError): os.utime('{real}', (1, 1)); os.chmod('{real}', 0o777)\n"
+    )
+    run(experiment(source + script("pass")))
+    assert (real.stat().st_mode, real.stat().st_mtime) == (before.st_mode, before.st_mtime)

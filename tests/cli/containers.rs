@@ -4,5 +4,6 @@ mod assertions;
 mod compose;
 mod examples;
 mod images;
+mod secrets;
 mod templates;
 mod volumes;

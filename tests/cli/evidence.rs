@@ -188,7 +188,7 @@ fn a_misspelled_handler_gets_a_suggestion() {
     let output =
         output.expect_stderr(&["p.py:7: on_call is not a handler", "did you mean on_request?", "on_request(self, cx"]);
     assert!(!output.err.contains("Launch") && output.err.matches("on_call").count() == 1, "{output:#?}");
-    let warnings = |member: &str| explore(&format!("{TIMER}{member}"), "", &["--check", "none"]).expect(0).err;
+    let warnings = |member: &str| explore(&format!("{TIMER}{member}"), "", &["--check", "none"]).expect(3).err;
     for (member, meant) in [
         ("def on_mesage(self, cx, sender, message): pass", "on_message"),
         ("def receive(self, cx, sender, body): pass", "on_message"),

@@ -17,8 +17,9 @@ fn summary_lists_checked_properties() {
     let explore = |options: &[&str]| {
         run(folder().path(), [&["explore", "flood", "--seeds", "1..2"], options].concat()).expect(0).out
     };
-    assert!(explore(&[]).contains("\nno property was checked; add --check all\nsimulated time: "));
-    assert!(explore(&["--check", "all"]).contains("\nchecked: "));
+    assert!(explore(&[]).contains("eventual_delivery"));
+    let unchecked = run(folder().path(), ["explore", "flood", "--seeds", "1..2", "--check", "none"]).expect(3);
+    assert!(unchecked.out.contains("inconclusive: no property was checked"), "{unchecked:#?}");
 }
 
 #[test]

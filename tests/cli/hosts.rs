@@ -1,10 +1,14 @@
 //! How the hosts of `servers(..)` are declared and start, and what a plan can do to them.
 
 mod debug;
+mod instrumentation;
+mod mistakes;
+mod network;
 mod noise;
 mod strikes;
 mod stuck;
 mod workloads;
+mod write_back;
 
 use std::fs;
 use std::path::Path;

@@ -26,7 +26,9 @@ mod launched;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod logs;
 mod maelstrom;
+mod mistakes;
 mod movies;
+mod outputs;
 mod prompt;
 mod python;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

@@ -19,7 +19,7 @@ const WORKBENCH: [(&str, &[&str]); 19] = [
     ("fs", &[]),
     ("table", &[]),
     ("images", &[]),
-    ("compose", &["table"]),
+    ("compose", &["core", "table"]),
     ("trace", &["core", "check", "fs"]),
     ("net", &["core", "fs"]),
     ("service", &["core", "fs", "net"]),

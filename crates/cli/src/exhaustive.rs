@@ -9,7 +9,7 @@ use serde_json::json;
 use super::bar::Bar;
 use super::exit::INCONCLUSIVE;
 use super::interrupt::Interrupt;
-use super::search_report::print_saved;
+use super::search_report::{print_saved, print_unsaved};
 use super::{CommandResult, Exit, JsonArgs, output, size};
 
 #[derive(clap::Args)]
@@ -71,19 +71,21 @@ impl ExhaustiveArgs {
         let result =
             workbench.exhaust(order, (search, time_budget), |check| self.configure(check), progress, interrupt.flag());
         bar.clear();
-        let Exhausted { mut verdict, saved, .. } = result?;
+        let Exhausted { mut verdict, saved, unsaved, .. } = result?;
         let text = verdict.to_string();
         if json.json {
             let explanation = verdict.counterexample.take().map(|found| found.explanation);
+            let (file, test) = saved.unzip();
             let mut document = json!(verdict);
             document["counterexample"] =
-                json!(saved.map(|(file, test)| json!({ "file": file, "test": test, "explanation": explanation })));
+                json!(explanation.map(|it| json!({ "file": file, "test": test, "explanation": it })));
             document["text"] = text.into();
             output::json(&document);
         } else {
             text.lines().for_each(output::line);
             saved.iter().for_each(|(file, test)| print_saved(file, test));
         }
+        unsaved.iter().for_each(|problem| print_unsaved(problem));
         Ok(match verdict.violation {
             Some(_) => Exit::Failed,
             None if verdict.is_cancelled => Exit::Interrupted,

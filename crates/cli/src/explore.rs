@@ -121,7 +121,7 @@ impl SearchArgs {
         let search = Search { seeds: first..=last, threads, folder: &self.failures, all: self.keep_going };
         let mut effort = Effort::default();
         (effort.time_budget, effort.is_guided) = (self.time_budget, !self.no_guidance);
-        let found = workbench.explore_with(order, &search, effort, progress, interrupt.flag());
+        let found = workbench.search(order, &search, effort, progress, interrupt.flag());
         bar.clear();
         report(&found?, self.json, &interrupt)
     }

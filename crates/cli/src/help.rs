@@ -49,7 +49,10 @@ pub(crate) fn print_parameters(table: &Command, arguments: &[OsString], gallery:
 fn parameters(experiment: &Experiment, command: &Command) -> String {
     let variants = experiment.variants(&Values::new());
     let rows = experiment.parameters.iter().map(|it| (usage(it, command), description(it, &variants)));
-    section(&format!("Parameters of {} ({})", experiment.name, experiment.title), rows)
+    section(
+        &format!("Parameters of {} ({})", experiment.name, rumormill_core::escape::terminal(&experiment.title)),
+        rows,
+    )
 }
 
 fn usage(Parameter { name, kind, .. }: &Parameter, command: &Command) -> String {

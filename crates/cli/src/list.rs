@@ -31,7 +31,12 @@ impl Run for ListArgs {
                 let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();
                 let options: Vec<_> =
                     experiment.parameters.iter().map(|one| format!("--{}", one.name.replace('_', "-"))).collect();
-                let words = [experiment.title.clone(), modes.join(", "), options.join(" ")].map(Cell::new);
+                let words = [
+                    rumormill_core::escape::terminal(&experiment.title).to_string(),
+                    modes.join(", "),
+                    options.join(" "),
+                ]
+                .map(Cell::new);
                 table.add_row([output::strong_cell(&entry.name)].into_iter().chain(words));
             }
         }

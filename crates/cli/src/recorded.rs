@@ -44,7 +44,11 @@ impl Run for ShowArgs {
         }
         match file.outcome {
             Some(outcome) => crate::run_report::summary(file, outcome, Some(recorded.folder()), None),
-            None => output::line(&format!("{}  {}", output::strong(&file.title), file.state)),
+            None => output::line(&format!(
+                "{}  {}",
+                output::strong(&rumormill_core::escape::terminal(&file.title).to_string()),
+                file.state
+            )),
         }
         messages(&summary);
         targets(&summary);

@@ -184,6 +184,9 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
     if let Some(refusal) = file.error.as_deref().and_then(Refusal::parse) {
         return Err(Problem::new(refusal.why()).into());
     }
+    if let Some(mistake) = workbench.mistake_of(&experiment, &file) {
+        return Err(mistake.into());
+    }
     let has_passed = file.outcome == Some(Outcome::Completed);
     let changes = has_passed.then(|| workbench.changes_since_saved(&experiment)).flatten();
     let changes = changes.map(|changes| changes.into_iter().chain(own_checks).collect());

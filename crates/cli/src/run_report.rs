@@ -105,9 +105,10 @@ impl Ended {
         let may_lack_calls = self.changes.is_some() || self.has_nemesis;
         let is_excused = may_lack_calls && assessment.summary.activity.runs.unrecovered == 0;
         let is_unchecked = |why: &Inconclusive| why.has_checked_nothing() && self.changes.is_none();
+        let is_idle = |why: &Inconclusive| why.gap == Gap::Idle && self.changes.is_none();
         assessment
             .inconclusive(&self.allowed)
-            .filter(|why| !is_excused || why.gap == Gap::Undecided || is_unchecked(why))
+            .filter(|why| !is_excused || why.gap == Gap::Undecided || is_unchecked(why) || is_idle(why))
     }
 
     fn report(&self, outcome: Outcome) -> Report<'_> {
@@ -234,7 +235,7 @@ pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&Path>, a
     let (virtual_time, wall) = (output::seconds(file.virtual_seconds), output::seconds(file.wall_seconds));
     let peers = output::plural(file.peers.into(), "peer");
     let how = format!("{} as {}, {peers}, seed {}", file.experiment, file.mode, file.seed);
-    output::line(&format!("{}  {}", output::strong(&file.title), output::quiet(&how)));
+    output::line(&format!("{}  {}", output::strong(&terminal(&file.title).to_string()), output::quiet(&how)));
     output::line(&format!(
         "{} after {virtual_time}  {}",
         output::outcome(outcome),

@@ -40,14 +40,12 @@ pub(crate) fn report(found: &Found, json: JsonArgs, interrupt: &Interrupt) -> Co
     } else {
         summary(found);
     }
+    found.unsaved.iter().for_each(|problem| print_unsaved(problem));
     found.snapshot_obstacles.iter().for_each(|text| output::note(text));
     match found.failure {
         _ if found.cancelled || interrupt.is_asked() => Ok(Exit::Interrupted),
         Some(_) => Ok(Exit::Failed),
         None if found.nondeterminism.is_some() => Ok(Exit::Failed),
-        None if found.held == 0 && found.inconclusive.is_none() => {
-            inconclusive("nothing was checked: no run ended in time; raise --time-budget", json)
-        }
         None => {
             let exit = found.inconclusive.as_ref().map_or(Ok(Exit::Success), |why| inconclusive(&why.text, json));
             found.storm.iter().filter(|_| !json.json).for_each(|file| print_saved(file, ""));
@@ -89,10 +87,18 @@ fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
         failure.tries
     ));
     failure.explanation.iter().for_each(|line| output::line(line));
+    if found.unsaved.is_some() {
+        return;
+    }
     if failure.has_hosts {
         print_tools(&failure.file);
     }
     print_saved(&failure.file, &failure.test);
+}
+
+/// Prints why a finding, which has been printed, has no file.
+pub(crate) fn print_unsaved(problem: &str) {
+    output::note(&format!("error: the failure is not saved: {problem}. Choose another folder with --failures"));
 }
 
 /// Prints how to look inside the hosts of a saved or recorded failure.
@@ -127,8 +133,6 @@ fn summary(found: &Found) {
     output::line(&format!("{} completed", runs(found)));
     if !found.checked.is_empty() {
         output::line(&format!("checked: {}", labels(&found.checked)));
-    } else if found.summary.vacuous.is_empty() {
-        output::line("no property was checked; add --check all");
     }
     found.summary.exercised().lines().for_each(output::line);
     let (planned, missed) = (found.faults_planned, found.faults_planned.saturating_sub(found.faults_applied));

@@ -5,6 +5,7 @@ use crate::error::Result;
 use crate::node::Node;
 use crate::notes::Notes;
 use crate::project::Context;
+use crate::secrets::RAW;
 use crate::{files, keys};
 
 pub(crate) fn read(service: &Node, context: &Context) -> Result<Variables> {
@@ -49,6 +50,7 @@ fn add_file(item: &Node, declared: &Variables, variables: &mut Variables, contex
     let text = files::read(&path)?;
     let outer = |name: &str| (context.lookup)(name).or_else(|| declared.get(name).cloned());
     let notes = Notes::default();
+    let before = variables.clone();
     let parsed = match item.get("format") {
         None => env_file::parse(&text, &outer, variables, &notes),
         Some(format) if format.text()? == "raw" => env_file::parse_raw(&text, &outer, variables),
@@ -57,5 +59,11 @@ fn add_file(item: &Node, declared: &Variables, variables: &mut Variables, contex
     for note in notes.into_texts(written) {
         context.notes.add(item.line, note);
     }
-    parsed.map_err(|error| error.in_file(&path))
+    parsed.map_err(|error| error.in_file(&path))?;
+    let file = format!("{}{}", if item.get("format").is_some() { RAW } else { "" }, context.paths.relative(&path));
+    let all = variables.clone();
+    for (name, value) in variables.iter_mut().filter(|(name, value)| before.get(*name) != Some(value)) {
+        *value = context.concealer.screen(name, std::mem::take(value), Some(&file), &all);
+    }
+    Ok(())
 }

@@ -25,6 +25,10 @@ pub(crate) struct ServiceHost {
     pub user: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub capabilities: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub dropped_capabilities: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub working_dir: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -89,7 +93,7 @@ pub(crate) enum Ready {
     },
 }
 
-#[derive(Clone, Serialize)]
+#[derive(Clone, Default, Serialize)]
 pub(crate) struct Mount {
     pub target: String,
     /// `None` is an anonymous volume.
@@ -97,6 +101,9 @@ pub(crate) struct Mount {
     pub content: Option<Content>,
     #[serde(skip_serializing_if = "Not::not")]
     pub read_only: bool,
+    /// Whether output that has the contents of its source is to be masked.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub is_secret: bool,
 }
 
 #[derive(Clone, Serialize)]

@@ -48,10 +48,10 @@ pub(crate) const TOP: Keys = Keys {
 
 pub(crate) const SERVICE: Keys = Keys {
     prefix: "",
-    read: "command configs container_name depends_on deploy entrypoint env_file environment expose extra_hosts \
+    read: "cap_add cap_drop command configs container_name depends_on deploy entrypoint env_file environment expose extra_hosts \
         group_add healthcheck hostname image ipc links network_mode networks platform post_start profiles \
         restart scale secrets stop_signal tmpfs user volumes working_dir",
-    ignored: "annotations attach blkio_config build cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent \
+    ignored: "annotations attach blkio_config build cgroup cgroup_parent cpu_count cpu_percent \
         cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset develop device_cgroup_rules \
         dns dns_opt dns_search domainname init isolation label_file labels logging mac_address mem_limit \
         mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit ports \

@@ -20,13 +20,18 @@ mod notes;
 mod paths;
 mod project;
 mod scalar;
+mod secrets;
 mod service;
 mod words;
 mod yaml;
 
 use std::path::Path;
 
+use interpolation::Lookup;
+use secrets::Concealer;
+
 pub use error::Error;
+pub use secrets::fill as fill_secrets;
 
 /// The services of a Compose file.
 #[derive(Clone, Debug, PartialEq)]
@@ -43,6 +48,23 @@ pub struct Project {
 /// # Errors
 /// When a file is unreadable or invalid, or asks for what is not supported.
 pub fn read(file: &Path, folder: &Path, variables: &dyn Fn(&str) -> Option<String>) -> Result<Project, Error> {
-    let hosts = project::read(file, folder, variables).map_err(|error| error.in_file(file))?;
+    read_with(file, folder, variables, Concealer::new(false))
+}
+
+/// Like [`read`], but the hosts have only the names of secrets, and of variables that look like credentials.
+/// [`fill_secrets`] puts in their values.
+///
+/// # Errors
+/// As for [`read`].
+pub fn read_without_secrets(
+    file: &Path,
+    folder: &Path,
+    variables: &dyn Fn(&str) -> Option<String>,
+) -> Result<Project, Error> {
+    read_with(file, folder, variables, Concealer::new(true))
+}
+
+fn read_with(file: &Path, folder: &Path, variables: Lookup, concealer: Concealer) -> Result<Project, Error> {
+    let hosts = project::read(file, folder, variables, concealer).map_err(|error| error.in_file(file))?;
     Ok(Project { hosts: hosts.iter().map(|host| serde_json::json!(host)).collect() })
 }

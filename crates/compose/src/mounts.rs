@@ -67,14 +67,19 @@ fn short_syntax(item: &Node, context: &Context) -> Result<Mount> {
         Some(path) if path.starts_with(['.', '/', '~']) => Some(Content::Source(context.paths.source(path, item)?)),
         Some(name) => Some(volume(name, item, context)?),
     };
-    Ok(Mount { target: target(path, item)?, content, read_only: is_read_only(modes, item, context) })
+    Ok(Mount {
+        target: target(path, item)?,
+        content,
+        read_only: is_read_only(modes, item, context),
+        ..Mount::default()
+    })
 }
 
 fn tmpfs(item: &Node, context: &Context) -> Result<Mount> {
     let text = item.text()?;
     let (path, modes) = text.split_once(':').unwrap_or((text, ""));
     let read_only = is_read_only(modes, item, context);
-    Ok(Mount { target: target(path, item)?, content: Some(Content::Tmpfs(true)), read_only })
+    Ok(Mount { target: target(path, item)?, content: Some(Content::Tmpfs(true)), read_only, ..Mount::default() })
 }
 
 /// Looks for `ro`, and notes the options that might have mattered.
@@ -98,7 +103,12 @@ fn long_syntax(item: &Node, context: &Context) -> Result<Mount> {
         _ => return Err(kind.expected("volume, bind or tmpfs")),
     };
     let path = item.require("target")?;
-    Ok(Mount { target: target(path.text()?, path)?, content, read_only: item.flag_at("read_only")? == Some(true) })
+    Ok(Mount {
+        target: target(path.text()?, path)?,
+        content,
+        read_only: item.flag_at("read_only")? == Some(true),
+        ..Mount::default()
+    })
 }
 
 fn bind(item: &Node, context: &Context) -> Result<Content> {
@@ -161,18 +171,20 @@ fn grant(item: &Node, section: &str, folder: &str, context: &Context) -> Result<
     let definition = context.definition(section, name, item)?;
     keys::CONTENT.check(definition, context.notes)?;
     refuse_external(definition)?;
+    let is_secret = section == "secrets" && context.concealer.is_active();
     let content = match ["file", "content", "environment"].map(|key| definition.get(key)) {
         [Some(file), None, None] => existing_source(file, context)?,
         [None, Some(content), None] => Content::Text(content.text()?.to_owned()),
         [None, None, Some(environment)] => {
             let variable = environment.text()?;
             let unset = || environment.error(format!("the variable {variable} is not set"), "set it, perhaps in .env");
-            Content::Text((context.lookup)(variable).ok_or_else(unset)?)
+            let lookup = if is_secret { context.lookup_secret } else { context.lookup };
+            Content::Text(lookup(variable).ok_or_else(unset)?)
         }
         _ => return Err(definition.error(format!("{name} needs one source"), "give file, content or environment")),
     };
     let path = Path::new(folder).join(item.text_at("target")?.as_deref().unwrap_or(name));
-    Ok(Mount { target: target(path, item)?, content: Some(content), read_only: true })
+    Ok(Mount { target: target(path, item)?, content: Some(content), read_only: true, is_secret })
 }
 
 fn refuse_external(definition: &Node) -> Result<()> {

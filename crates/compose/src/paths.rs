@@ -53,7 +53,7 @@ impl Paths {
         Ok(self.spellings.borrow_mut().entry(real).or_insert(spelling).clone())
     }
 
-    fn relative(&self, path: &Path) -> String {
+    pub(crate) fn relative(&self, path: &Path) -> String {
         let shared = path.iter().zip(&self.experiment).take_while(|(one, other)| one == other).count();
         let upwards = self.experiment.components().skip(shared).map(|_| Component::ParentDir);
         let relative: PathBuf = upwards.chain(path.components().skip(shared)).collect();

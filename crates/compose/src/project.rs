@@ -9,19 +9,24 @@ use crate::interpolation::{Interpolation, Lookup};
 use crate::node::Node;
 use crate::notes::Notes;
 use crate::paths::Paths;
+use crate::secrets::Concealer;
 use crate::service::Service;
 use crate::{dependencies, files, indentation, keys, networks, yaml};
 
 /// A file with more services and replicas is refused.
 pub(crate) const HOSTS_MAX: usize = 256;
 const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
-const DOT_ENV: &str = ".env";
+pub(crate) const DOT_ENV: &str = ".env";
 
 /// What the services of a file have in common.
 pub(crate) struct Context<'a> {
     root: &'a Node,
     pub name: &'a str,
+    /// Gives references in place of credentials.
     pub lookup: Lookup<'a>,
+    /// Gives one in any case.
+    pub lookup_secret: Lookup<'a>,
+    pub concealer: &'a Concealer,
     pub paths: &'a Paths,
     pub notes: &'a Notes,
 }
@@ -38,11 +43,17 @@ impl Context<'_> {
     }
 }
 
-pub(crate) fn read(file: &Path, folder: &Path, variables: Lookup) -> Result<Vec<ServiceHost>> {
+pub(crate) fn read(file: &Path, folder: &Path, variables: Lookup, concealer: Concealer) -> Result<Vec<ServiceHost>> {
     let mut root = yaml::parse(&indentation::repair(files::read(file)?))?;
     let paths = Paths::new(file, folder, variables("HOME"))?;
     let (defaults, default_notes) = dot_env(&file.with_file_name(DOT_ENV), variables)?;
-    let lookup = |variable: &str| variables(variable).or_else(|| defaults.get(variable).cloned());
+    let defaults_path = paths.relative(&paths.project.join(DOT_ENV));
+    let find = |variable: &str| match variables(variable) {
+        Some(value) => Some((value, None)),
+        None => Some((defaults.get(variable)?.clone(), Some(&*defaults_path))),
+    };
+    let lookup = |name: &str| find(name).map(|(value, file)| concealer.screen(name, value, file, &defaults));
+    let lookup_secret = &|name: &str| find(name).map(|(value, file)| concealer.hide(name, value, file));
 
     let notes = Notes::default();
     let name = project_name(&root, &paths, &lookup, &notes)?;
@@ -50,7 +61,15 @@ pub(crate) fn read(file: &Path, folder: &Path, variables: Lookup) -> Result<Vec<
     Interpolation::new(&notes).tree(&mut root, &lookup)?;
     keys::TOP.check(&root, &notes)?;
 
-    let mut hosts = hosts(&Context { root: &root, name: &name, lookup: &lookup, paths: &paths, notes: &notes })?;
+    let mut hosts = hosts(&Context {
+        root: &root,
+        name: &name,
+        lookup: &lookup,
+        lookup_secret,
+        concealer: &concealer,
+        paths: &paths,
+        notes: &notes,
+    })?;
     let Some(first) = hosts.first_mut() else {
         let advice = "add one, or name a profile in COMPOSE_PROFILES";
         return Err(root.require("services")?.error("no service would start", advice));
@@ -58,6 +77,7 @@ pub(crate) fn read(file: &Path, folder: &Path, variables: Lookup) -> Result<Vec<
     first.notes = default_notes;
     first.notes.extend(notes.into_texts(&file.file_name().unwrap_or_default().to_string_lossy()));
     first.notes.extend(override_note(file));
+    first.notes.extend(concealer.note());
     Ok(hosts)
 }
 

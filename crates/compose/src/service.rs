@@ -33,6 +33,8 @@ impl<'a> Service<'a> {
             environment: environment::read(node, context)?,
             user: node.text_at("user")?,
             groups: node.texts_at("group_add")?,
+            capabilities: node.texts_at("cap_add")?,
+            dropped_capabilities: node.texts_at("cap_drop")?,
             working_dir: node.text_at("working_dir")?,
             hostname: node.text_at("hostname")?,
             restart: lifecycle::restart(node, notes)?,

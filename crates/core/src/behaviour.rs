@@ -3,7 +3,7 @@
 //! A saved failure must replay as it ran. [`Behaviours::of`] is the one place that knows which release has saved a plan.
 //! All other code asks for a [`Behaviour`] by its name.
 
-use crate::plan::{FileSystemModel, Situation};
+use crate::plan::Situation;
 
 /// A rule of today's hosts that the saved failures of some release lack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,6 +45,8 @@ pub enum Behaviour {
     StatusNotes,
     /// Hosts take the reports of Antithesis's SDKs.
     SdkReports,
+    /// Time makes changes durable, under the default model. This is the first rule of format 2.
+    WriteBack,
 }
 
 /// The behaviours of one run.
@@ -53,13 +55,18 @@ pub struct Behaviours(u64);
 
 impl Behaviours {
     const OF_0_1_2: Self = Self(0);
+    const OF_0_1_3: Self = Self((1 << Behaviour::WriteBack as u32) - 1);
     /// Those of a new run.
     pub const OF_TODAY: Self = Self(u64::MAX);
 
-    /// Selects them by a plan's model of the file system, which every plan of hosts has named since 0.1.3.
+    /// Selects them by a plan's [format](crate::plan::HOST_FORMAT).
     #[must_use]
-    pub const fn of(file_system: Option<FileSystemModel>) -> Self {
-        if file_system.is_some() { Self::OF_TODAY } else { Self::OF_0_1_2 }
+    pub const fn of(host_format: u32) -> Self {
+        match host_format {
+            0 => Self::OF_0_1_2,
+            1 => Self::OF_0_1_3,
+            _ => Self::OF_TODAY,
+        }
     }
 
     /// Whether this is one of them.
@@ -73,7 +80,7 @@ impl Situation {
     /// Returns the behaviours of the run.
     #[must_use]
     pub const fn behaviours(&self) -> Behaviours {
-        Behaviours::of(self.file_system)
+        Behaviours::of(self.host_format)
     }
 
     /// Whether the run has this behaviour.

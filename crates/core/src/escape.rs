@@ -1,5 +1,6 @@
 //! Text escaping for terminals and export formats.
 
+use std::borrow::Cow;
 use std::fmt::{self, Display, Write};
 
 /// Escapes text for XML or HTML, including quoted attributes. Characters that XML does not allow become �.
@@ -49,6 +50,8 @@ pub fn csv(text: &str) -> impl Display {
     fmt::from_fn(move |f| {
         let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']) && !text.parse().is_ok_and(f64::is_finite);
         let mark = if is_formula { "'" } else { "" };
+        // The file may be shown in a terminal too.
+        let text = text.split('\r').map(|part| terminal(part).to_string()).collect::<Vec<_>>().join("\r");
         // Spreadsheets may also split at semicolons and tabs.
         if text.contains([',', ';', '\t', '"', '\n', '\r']) || text.starts_with(' ') || text.ends_with(' ') {
             write!(f, "\"{mark}{}\"", text.replace('"', "\"\""))
@@ -68,6 +71,22 @@ pub fn terminal(text: &str) -> impl Display {
     })
 }
 
+/// Removes the codes that colour a program's output: SGR and "erase in line" of ECMA-48, and the reset of `tput sgr0`.
+#[must_use]
+pub fn without_colours(line: &str) -> Cow<'_, str> {
+    let Some((first, rest)) = line.split_once('\x1b') else { return line.into() };
+    let mut text = first.to_string();
+    for piece in rest.split('\x1b') {
+        let codes =
+            piece.strip_prefix('[').map(|codes| codes.trim_start_matches(|c| matches!(c, '0'..='9' | ';' | ':')));
+        match codes.and_then(|codes| codes.strip_prefix(['m', 'K'])).or_else(|| piece.strip_prefix("(B")) {
+            Some(rest) => text += rest,
+            None => text.extend(["\x1b", piece]),
+        }
+    }
+    text.into()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -80,6 +99,8 @@ mod tests {
         assert_eq!(mermaid("a;b#c:d\n(e)").to_string(), "a#59;b#35;c#58;d (e)");
         assert_eq!(mermaid("__init__ a_b *c*").to_string(), "#95;#95;init#95;#95; a_b #42;c#42;");
         assert_eq!(terminal("a\x1b[2J\u{9b}\r\nb").to_string(), "a\\u001b[2J\\u009b\\u000d\nb");
+        assert_eq!(without_colours("\x1b[1;31ma\x1b[K\x1b(B\x1b[m \x1b[2J"), "a \x1b[2J");
+        assert_eq!(csv("a\x1b[2J").to_string(), "a\\u001b[2J");
         let fields = ["=1+1", " @a", "-1+1", "-1.5", "a;=1", "plain", "a\"b"].map(|text| csv(text).to_string());
         assert_eq!(fields, ["'=1+1", "\"' @a\"", "'-1+1", "-1.5", "\"a;=1\"", "plain", "\"a\"\"b\""]);
     }

@@ -19,7 +19,7 @@ pub use call::{Citations, ClientCall};
 pub use complaint::{Complaint, HUNG, REFUSED, Refusal, STUCK, Symptom, UNDECIDED};
 pub use exit::ExitStatus;
 pub use file_change::{FileChange, Harm, JournalKey, LostChange};
-pub use host_command::{HostCommand, OnFailure};
+pub use host_command::{COMMANDS_ENDED, HostCommand, OnFailure};
 pub use note::Author;
 pub use payload::Payload;
 pub use site::{Deed, Site, SiteKind};

@@ -40,6 +40,8 @@ pub mod rng;
 pub mod roles;
 #[deprecated(note = "renamed to `membership`")]
 pub mod roll;
+#[doc(hidden)]
+pub mod secrets;
 pub mod testing;
 pub mod time;
 mod topology;

@@ -21,7 +21,7 @@ pub use crate::facts::SiteKind;
 use crate::property::Gap;
 #[doc(hidden)]
 pub use machine::{Ending, Servers, SharedStart, Situation};
-pub use machine::{FileSystemModel, STOP_TIMEOUT};
+pub use machine::{FileSystemModel, FirstStart, HOST_FORMAT, STOP_TIMEOUT};
 pub use nemesis::{Clients, FaultKind, FinalReads, Nemesis};
 pub use network::{Conditions, Latency, Matrix, NatKind, Network, Regions};
 pub use sites::Strike;
@@ -290,10 +290,21 @@ pub enum Fault {
         /// What happens there.
         strike: Strike,
     },
+    /// The version of the rules by which hosts run, which a saved failure keeps: see [`HOST_FORMAT`]. It must be
+    /// scheduled at time zero.
+    HostFormat(u32),
+    /// Whether a power cut can lose what hosts have written while they first started. It must be scheduled at time zero.
+    FirstStart(FirstStart),
+    /// Gives updates this time to spread before the [final reads](Self::FinalReads), and again before those that follow
+    /// their update. It must be scheduled at time zero.
+    Convergence(Duration),
 }
 
 /// The default `timeout` of [`Fault::Sessions`].
 pub const SESSION_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The [`Fault::Convergence`] of eventually consistent workloads. Maelstrom waits as long before its final reads.
+pub const CONVERGENCE: Duration = Duration::from_secs(10);
 
 /// The maximum number of commits that [`DiskFault::LoseTail`] can lose.
 pub const LOST_COMMITS_MAX: u32 = 16;
@@ -353,6 +364,7 @@ impl Fault {
     #[must_use]
     pub const fn is_setting(&self) -> bool {
         matches!(self, Self::Sessions { .. } | Self::FileSystem(_) | Self::EventLimit { .. } | Self::SharedStart { .. })
+            || matches!(self, Self::HostFormat(_) | Self::FirstStart(_) | Self::Convergence(_))
     }
 
     /// Returns whether this entry only sets up the run or decides when it ends. Shrinking keeps such entries.
@@ -517,6 +529,19 @@ impl Plan {
     pub fn with_final_reads(self, final_reads: FinalReads) -> Self {
         let last = self.faults.iter().map(|timed| timed.at).max().unwrap_or_default();
         self.with_fault(last + Duration::from_nanos(1), Fault::FinalReads(final_reads))
+    }
+
+    /// Lets the final reads wait for [convergence](Fault::Convergence), if there are any and they do not yet.
+    #[must_use]
+    pub fn with_convergence(self, time: Duration) -> Self {
+        let is_lacking = self.final_reads().is_some() && self.convergence().is_none();
+        if is_lacking { self.with_fault(Duration::ZERO, Fault::Convergence(time)) } else { self }
+    }
+
+    /// Returns how long the final reads wait for [convergence](Fault::Convergence), if they do.
+    #[must_use]
+    pub fn convergence(&self) -> Option<Duration> {
+        self.faults.iter().find_map(|timed| if let Fault::Convergence(it) = timed.fault { Some(it) } else { None })
     }
 
     /// Returns the model of the peers' file systems, if the plan [declares](Fault::FileSystem) one.

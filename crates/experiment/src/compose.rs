@@ -1,7 +1,7 @@
 //! Compose files as experiments, and as the hosts of one.
 //!
 //! An evaluation cannot read files. So each `compose("FILE")` is replaced with its hosts when the source is read, and a
-//! recorded run or a cluster then needs neither the file nor its variables.
+//! recorded run or a cluster then needs neither the file nor its variables, apart from secrets.
 
 use std::path::Path;
 
@@ -22,7 +22,7 @@ pub(crate) fn is_file_name(name: &str) -> bool {
 
 /// Returns the hosts as Starlark on one line.
 fn hosts_of(file: &Path, folder: &Path) -> Result<String, Problem> {
-    let project = rumormill_compose::read(file, folder, &|name| std::env::var(name).ok());
+    let project = rumormill_compose::read_without_secrets(file, folder, &|name| std::env::var(name).ok());
     let project =
         project.map_err(|it| Problem { line: it.line, ..Problem::new(it.what).next(it.advice).in_file(it.file) })?;
     Ok(literal(&project.hosts.into()))
@@ -30,6 +30,18 @@ fn hosts_of(file: &Path, folder: &Path) -> Result<String, Problem> {
 
 fn folder_of(file: &Path) -> std::path::PathBuf {
     resolved(&file.join(".."))
+}
+
+impl Program {
+    /// Returns its arguments with the values of the secrets that the services of a Compose file name.
+    ///
+    /// # Errors
+    /// When such a value cannot be found.
+    pub fn arguments_with_secrets(&self) -> Result<serde_json::Value, String> {
+        let mut arguments = self.arguments.clone().into();
+        rumormill_compose::fill_secrets(&mut arguments, &self.folder, &|name| std::env::var(name).ok())?;
+        Ok(arguments)
+    }
 }
 
 /// Generates the default experiment of a Compose file.

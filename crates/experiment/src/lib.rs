@@ -19,6 +19,7 @@ mod language;
 mod matrix;
 mod mode;
 mod parameter;
+mod placeholders;
 mod problem;
 mod program;
 mod resolve;
@@ -135,6 +136,18 @@ impl Experiment {
     #[must_use]
     pub fn seed(&self) -> Option<u64> {
         language::define(&self.file(), &self.source).ok()?.seed
+    }
+
+    /// The file's `explore_check`: the properties that a search checks, if they differ from those of a run.
+    #[must_use]
+    pub fn explore_check(&self) -> Option<Vec<String>> {
+        language::define(&self.file(), &self.source).ok()?.explore_check
+    }
+
+    /// Whether the file has a `stop` rule of its own.
+    #[must_use]
+    pub fn declares_stop(&self) -> bool {
+        language::define(&self.file(), &self.source).is_ok_and(|definition| definition.declares_stop)
     }
 
     /// The file's `allow` argument: gaps in testing, such as having no clients, that do not make a search inconclusive.

@@ -70,7 +70,9 @@ impl Experiment {
     #[must_use]
     pub fn notes(&self, chosen: &Values) -> Notes {
         let mut notes = Notes::default();
-        let _ = self.resolve_noting(chosen, &mut notes);
+        if let Some((setup, program)) = self.resolve_noting(chosen, &mut notes).ok().zip(self.program()) {
+            notes.warnings.extend(crate::placeholders::warnings(&program, &setup.plan, &self.parameters));
+        }
         notes
     }
 

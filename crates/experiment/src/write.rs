@@ -41,7 +41,8 @@ impl Experiment {
     /// Like [`Experiment::write`], but also sets the file's default seed.
     #[must_use]
     pub fn write_seeded(&self, head: &str, stem: &str, values: &Values, setup: &Setup, seed: Option<u64>) -> Written {
-        let mut text: String = head.lines().map(|line| format!("# {line}\n")).collect();
+        let mut text: String =
+            head.lines().map(|line| format!("# {}\n", rumormill_core::escape::terminal(line))).collect();
         let mut matrix = None;
         let mut file = |csv: String| {
             let name = format!("{stem}.csv");
@@ -314,6 +315,9 @@ fn fault(fault: &Fault, hosts: &[String]) -> String {
             format!("final_reads(within = {}, peers = {})", span(reads.within), named(&reads.peers))
         }
         Fault::FileSystem(model) => format!("file_system({})", quote(model.name())),
+        Fault::HostFormat(version) => format!("host_format({version})"),
+        Fault::FirstStart(start) => format!("first_start({})", quote(start.name())),
+        Fault::Convergence(time) => format!("convergence({})", span(*time)),
         Fault::SharedStart { until, seeds } => format!("shared_start({}, seeds = {seeds})", span(*until)),
         Fault::AwaitReady { peers } => format!("await_ready({})", named(peers)),
         Fault::Strike { peers, site, strike } => {

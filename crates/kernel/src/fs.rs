@@ -19,6 +19,7 @@ mod overlay;
 mod paths;
 mod power_cut;
 mod volumes;
+mod write_back;
 
 use std::collections::BTreeMap;
 
@@ -27,10 +28,11 @@ use rumormill_core::behaviour::{Behaviour, Behaviours};
 use rumormill_core::facts::FileChange;
 use rumormill_core::plan::{Ending, FileSystemModel, Situation};
 
-use crate::Errno;
+use crate::{Errno, SECOND};
 use durability::Disk;
 use image::InodeTable;
 use journal::Event;
+use write_back::WriteBack;
 
 pub use contents::Contents;
 pub(crate) use contents::PAGE_BYTES;
@@ -44,6 +46,7 @@ pub(crate) use overlay::NoLower;
 pub use overlay::{Lower, LowerFile};
 pub use volumes::Volume;
 pub(crate) use volumes::{Noticed, volume_of};
+pub(crate) use write_back::WRITE_BACK_PERIOD;
 
 /// The number of a file or a directory.
 pub type Node = u64;
@@ -64,8 +67,8 @@ pub(crate) const NAME_MAX: usize = 255;
 /// [model](FileSystemModel) decides what else survives a power cut.
 #[derive(Clone)]
 pub struct FileSystem {
-    /// `None` is the strict model, with earlier [behaviours](Behaviours::of).
-    model: Option<FileSystemModel>,
+    /// Its model and its rules. No model means the strict one.
+    situation: Situation,
     /// What programs see.
     current: InodeTable,
     disk: Disk,
@@ -84,6 +87,8 @@ pub struct FileSystem {
     last_node: Node,
     /// The time of further changes, which the caller sets.
     pub now: u64,
+    /// The same on the monotonic clock.
+    pub(crate) date: u64,
     /// The new records, which the caller takes.
     pub journal: Vec<Record>,
     /// The changes of the current system call, if the sites after them are watched.
@@ -92,9 +97,9 @@ pub struct FileSystem {
 
 impl FileSystem {
     /// Creates a file system with these files, as for [`FileSystem::replay`].
-    pub(crate) fn new(initial: &[(String, String)], owner: Owner, model: Option<FileSystemModel>) -> Self {
+    pub(crate) fn new(initial: &[(String, String)], owner: Owner, situation: Situation) -> Self {
         let mut files = Self {
-            model,
+            situation,
             current: InodeTable::new(owner),
             disk: Disk::new(InodeTable::new(owner)),
             lower: BTreeMap::new(),
@@ -106,6 +111,7 @@ impl FileSystem {
             is_unrecorded: false,
             last_node: TMP,
             now: 0,
+            date: 0,
             journal: Vec::new(),
             watched_changes: None,
         };
@@ -132,7 +138,7 @@ impl FileSystem {
     /// that ends with a slash is a directory.
     #[must_use]
     pub fn replay(initial: &[(String, String)], records: &[Vec<u8>]) -> Self {
-        let mut files = Self::new(initial, Owner::USER, None);
+        let mut files = Self::new(initial, Owner::USER, Situation::default());
         files.load(records);
         files
     }
@@ -159,8 +165,13 @@ impl FileSystem {
 
     /// Loses or tears some of what was not synced, and returns a description of each loss.
     pub fn cut_power(&mut self, seed: u64) -> Vec<String> {
-        match self.model {
+        match self.situation.file_system {
             _ if self.disk.is_clean() => Vec::new(),
+            _ if self.has_write_back() => {
+                let Situation { power_cut_second, durable_until, .. } = self.situation;
+                let write_back = WriteBack { power_cut_at: power_cut_second * SECOND, durable_until };
+                self.record(Event::LatePowerCut(seed, write_back), "power cut")
+            }
             Some(FileSystemModel::Default) => self.record(Event::PowerCut(seed), "power cut"),
             _ => self.record(Event::StrictPowerCut(seed), "power cut"),
         }
@@ -168,7 +179,12 @@ impl FileSystem {
 
     /// Returns the rules of the run.
     pub(crate) fn behaviours(&self) -> Behaviours {
-        Behaviours::of(self.model)
+        self.situation.behaviours()
+    }
+
+    /// Whether time makes changes durable.
+    pub(crate) fn has_write_back(&self) -> bool {
+        self.situation.file_system == Some(FileSystemModel::Default) && self.situation.has(Behaviour::WriteBack)
     }
 
     /// Returns the number of records so far.

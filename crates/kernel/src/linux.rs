@@ -20,6 +20,7 @@ mod file;
 mod guest;
 mod inspect;
 mod memory;
+mod omissions;
 mod prelude;
 mod process;
 mod scheduler;
@@ -37,13 +38,11 @@ mod time;
 mod vfs;
 mod wait;
 
-use std::collections::BTreeSet;
-
 use rumormill_core::Rng;
 use rumormill_core::plan::SiteSet;
 
 use crate::driver::{Clocks, Effects, Input};
-use crate::fs::{FileSystem, Node};
+use crate::fs::{Contents, FileSystem, Node};
 use crate::net::Network;
 pub use boot::{DISK_BYTES, HOME, InitialFile, JOB_STREAMS, MachineSpec, Remains, Tenant};
 pub use container::Container;
@@ -52,6 +51,7 @@ pub use guest::{
     Call, ClockPage, Completion, Executable, Guest, Handler, Layout, MapRequest, NewThread, SharedMemory, Source,
     Spawn, Step, Stop, Tracer,
 };
+pub use process::capabilities::Privileges;
 pub use process::{Exit, Heritage, Pid, Tid};
 pub use rumormill_core::facts::fault_points::{DISK_ERROR, DISK_FULL, SPLIT_WRITE};
 pub use sharing::VolumeUpdate;
@@ -59,13 +59,10 @@ pub use strace::Names;
 use table::Table;
 pub use time::{CLOCK_READ_MAX, JIFFY};
 
-/// What programs write to this file is not stored. The guest gets it at once, so that no fault or truncation loses it.
+/// What programs write to this file is kept only for reading it back. The guest gets it at once, so that no fault or truncation loses it.
 pub const REPORT_FILE: &str = "/run/antithesis/sdk.jsonl";
 /// The stream with which it gets that.
 pub const REPORT_STREAM: u8 = 7;
-
-/// The most omissions that a host reports. Some name a path, so a program could cause any number.
-const OMISSIONS_MAX: usize = 32;
 
 /// The kernel of one host, from its start to its crash.
 #[derive(Clone)]
@@ -89,9 +86,10 @@ pub struct Kernel {
     timers: Table<time::TimerKey, time::Timer>,
     ipc: memory::Ipc,
     sharing: sharing::Sharing,
-    omissions: BTreeSet<String>,
-    /// What the caller has yet to take.
-    new_omissions: Vec<String>,
+    omissions: omissions::Omissions,
+    privileges: Privileges,
+    /// The [`REPORT_FILE`] and what has been written to it, once there is something.
+    reports: Option<(Node, Contents)>,
     losses: Vec<String>,
     exits: Vec<Exit>,
     /// What the program has done that is not simulated, if no call of it was there to refuse.
@@ -99,6 +97,7 @@ pub struct Kernel {
     watched: SiteSet,
     /// The monotonic time until which a fault leaves the disk no space.
     disk_full_until: u64,
+    store_scans: memory::StoreScans,
     call_log: Option<Box<strace::CallLog>>,
 }
 
@@ -121,6 +120,7 @@ impl Kernel {
     /// # Errors
     /// When the program cannot go on.
     pub fn run(&mut self, guest: &mut dyn Guest, input: Input) -> Result<(), Stop> {
+        self.scan_stores(guest);
         match input {
             Input::Time => {}
             Input::Packet(from, packet) => self.network.receive(from, packet),
@@ -137,6 +137,7 @@ impl Kernel {
             self.network.flush(&mut || guest.fault_point(SPLIT_WRITE));
             // A delayed packet on the loopback interface arrives only now.
             if !self.forward_network_events() {
+                self.store_scans.ran_until = self.clocks.monotonic;
                 return Ok(());
             }
         }
@@ -146,7 +147,7 @@ impl Kernel {
     pub fn take_effects(&mut self) -> Effects {
         Effects {
             losses: std::mem::take(&mut self.losses),
-            omissions: std::mem::take(&mut self.new_omissions),
+            omissions: std::mem::take(&mut self.omissions.new),
             journal: std::mem::take(&mut self.files.journal),
             packets: std::mem::take(&mut self.network.outbox),
             deadline: self.deadline(),
@@ -157,6 +158,12 @@ impl Kernel {
     #[must_use]
     pub fn deadline(&self) -> Option<u64> {
         self.next_deadline().into_iter().chain(self.network.deadline()).chain(self.next_look_at_volumes()).min()
+    }
+
+    /// Returns the monotonic time, which its programs' work may have moved ahead of the simulator's.
+    #[must_use]
+    pub fn now(&self) -> u64 {
+        self.clocks.monotonic
     }
 
     /// Whether all threads have ended.
@@ -196,13 +203,6 @@ impl Kernel {
     fn is_report_file(&self, node: Node) -> bool {
         let path = REPORT_FILE.as_bytes();
         path.ends_with(self.files.inode(node).name()) && self.files.path_of(node) == path
-    }
-
-    /// Records a difference from a full Linux, which summaries and explanations then name.
-    fn omit(&mut self, text: String) {
-        if self.omissions.len() < OMISSIONS_MAX && self.omissions.insert(text.clone()) {
-            self.new_omissions.push(text);
-        }
     }
 }
 

@@ -7,7 +7,9 @@
 
 mod address;
 mod delivery;
+mod icmp;
 mod listing;
+mod name_server;
 mod options;
 mod packet;
 pub(crate) mod ports;
@@ -16,6 +18,7 @@ mod udp;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 
 use libc::{
     EAGAIN, EALREADY, EBADF, ECONNABORTED, EINPROGRESS, EINVAL, EISCONN, ENETUNREACH, ENOTCONN, EOPNOTSUPP, EPIPE,
@@ -26,6 +29,8 @@ use crate::Errno;
 pub(crate) use address::BROADCAST;
 use address::unspecified;
 pub use address::{Addresses, address_of};
+pub(crate) use icmp::Icmp;
+pub use name_server::NAME_SERVER;
 pub use options::Options;
 pub(crate) use options::{DEFAULT_BUFFER, Tuning};
 use packet::Body;
@@ -47,6 +52,8 @@ pub struct Network {
     host: u32,
     hosts: u32,
     pub(crate) addresses: Addresses,
+    /// What its name server knows.
+    pub(crate) names: Arc<[(IpAddr, String)]>,
     /// The monotonic time in nanoseconds.
     now: u64,
     pub(crate) rng: Rng,
@@ -133,6 +140,10 @@ impl Socket {
     fn is_datagram(&self) -> bool {
         matches!(self.kind, Kind::Datagram(_))
     }
+
+    fn is_udp(&self) -> bool {
+        self.is_datagram() && self.tuning.icmp.is_none()
+    }
 }
 
 #[allow(missing_docs, reason = "the methods without comments are the system calls of the same names")]
@@ -145,6 +156,7 @@ impl Network {
             host,
             hosts,
             addresses: Addresses::default(),
+            names: Arc::default(),
             now: 0,
             rng,
             sockets: BTreeMap::new(),
@@ -254,12 +266,13 @@ impl Network {
         }
         let (from, to) = self.route(id, to)?;
         let number = self.rng.next_u64() as u32;
-        let now = self.now;
+        let (now, is_local) = (self.now, self.is_own(to.ip()));
         let socket = self.get(id)?;
         (socket.local, socket.remote) = (Some(from), Some(to));
         if socket.is_datagram() {
             return Ok(());
         }
+        socket.tuning.adapt_to_route(is_local);
         let connection = Connection::new([number, 0], State::SynSent, now, &socket.tuning);
         (socket.kind, socket.owner) = (Kind::Stream(connection.into()), Owner::Connecting);
         self.loop_back(id);

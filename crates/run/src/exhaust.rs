@@ -19,6 +19,8 @@ pub struct Exhausted {
     pub verdict: Verdict,
     /// The experiment file of the verdict's counterexample, and a line of code that replays it as a test.
     pub saved: Option<(PathBuf, String)>,
+    /// Why the counterexample could not be saved.
+    pub unsaved: Option<String>,
 }
 
 impl Workbench {
@@ -41,7 +43,8 @@ impl Workbench {
         let check =
             Exhaustive::of(prepared.search(search, Effort { time_budget, is_guided: false })?.watch(progress, cancel));
         let verdict = configure(check).run().map_err(Problem::new)?;
-        let saved = verdict.counterexample.as_ref().map(|found| prepared.save(found, search.folder)).transpose()?;
-        Ok(Exhausted { verdict, saved })
+        let saved = verdict.counterexample.as_ref().map(|found| prepared.save(found, search.folder));
+        let unsaved = saved.as_ref().and_then(|saved| saved.as_ref().err()).map(ToString::to_string);
+        Ok(Exhausted { verdict, saved: saved.and_then(Result::ok), unsaved })
     }
 }

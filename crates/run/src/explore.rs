@@ -17,6 +17,7 @@ use rumormill_sim::{Report, Settings};
 use rumormill_trace::Violation;
 use serde::Serialize;
 
+use super::mistakes::{is_unfinished, mistake};
 use super::order::{check_mode, complete_plan};
 use super::saved::{self, Run, save};
 use super::variants::Variants;
@@ -69,6 +70,9 @@ pub struct Found {
     pub inconclusive: Option<Inconclusive>,
     /// If that reason is a message storm or an endless loop, the experiment file of a run that shows it.
     pub storm: Option<PathBuf>,
+    /// Why the file of the failure, or of that run, could not be written. Its path is then empty.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unsaved: Option<String>,
     /// The failures, grouped by cause. There can be several causes only if all seeds are tried.
     pub causes: Vec<Cause>,
     /// The names of the checked properties. Properties that held vacuously are listed in the summary.
@@ -164,6 +168,11 @@ pub(crate) struct Prepared {
     checked: Vec<String>,
 }
 
+/// Whether a choice of checks only takes some away from the experiment's.
+fn is_exception(check: &[String]) -> bool {
+    check.first().is_some_and(|name| name.starts_with(crate::checks::EXCEPT))
+}
+
 fn ending_of(report: &Report) -> String {
     match report.violations.first() {
         Some(violation) => format!("violates {}: {}", label(&violation.property), violation.text),
@@ -215,6 +224,23 @@ impl Prepared {
             note(&format!("seed {} {ends}\nshrinking it; {place}", settings.seed));
         }
         file.ok()
+    }
+
+    /// Returns the experiment's mistake, if that is all that a counterexample shows.
+    fn mistake_of(&self, found: &Counterexample) -> Option<Problem> {
+        let experiment = &self.variants.of_seed(0).experiment;
+        let violated = found.report.violations.first().map(|violation| &*violation.property);
+        is_unfinished(found.report.outcome, violated).then(|| mistake(experiment, &*self.protocol, &found.settings))?
+    }
+
+    /// Says why a search has checked nothing, if it has not.
+    fn lack_of_checks(&self, summary: &Summary) -> Option<Inconclusive> {
+        if summary.seeds == 0 {
+            return Some(Inconclusive::without_runs());
+        }
+        let is_allowed = self.variants.of_seed(0).experiment.allowed_gaps().contains(&search::Gap::NoEvidence);
+        (summary.properties.is_empty() && summary.vacuous.is_empty() && !is_allowed)
+            .then(Inconclusive::without_properties)
     }
 
     fn save_run(&self, run: &Run<'_>, folder: &Path) -> Result<PathBuf, Problem> {
@@ -274,6 +300,22 @@ impl Workbench {
         progress: impl Fn(Step) + Sync,
         cancel: &AtomicBool,
     ) -> Result<Found, Problems> {
+        let mut found = self.search(order, search, effort, progress, cancel)?;
+        found.unsaved.take().map_or(Ok(found), |why| Err(Problem::new(why).into()))
+    }
+
+    /// Like [`Workbench::explore_with`], but also returns a failure that it [cannot save](Found::unsaved).
+    ///
+    /// # Errors
+    /// When the request is invalid.
+    pub fn search(
+        &self,
+        order: &Order,
+        search: &Search<'_>,
+        effort: Effort,
+        progress: impl Fn(Step) + Sync,
+        cancel: &AtomicBool,
+    ) -> Result<Found, Problems> {
         self.explore_by(order, search, effort, &progress, cancel, &mut |search| search.run())
     }
 
@@ -304,12 +346,15 @@ impl Workbench {
         };
         let findings = run(&prepared.search(search, effort)?.watch(report, cancel));
         let (mut failure, mut nondeterminism) = (None, None);
+        let mut unsaved = None;
         match findings.finding {
             Some(Finding::Counterexample(found)) => {
-                let (file, test) = prepared.save(&found, search.folder)?;
-                if let Some(Some(unshrunk)) = unshrunk.get() {
+                let saved = prepared.mistake_of(&found).map_or_else(|| Ok(prepared.save(&found, search.folder)), Err);
+                if let Some(Some(unshrunk)) = unshrunk.get().filter(|_| !matches!(saved, Ok(Err(_)))) {
                     saved::remove(unshrunk);
                 }
+                let (file, test) =
+                    saved?.inspect_err(|problem| unsaved = Some(problem.to_string())).unwrap_or_default();
                 let now = Size::of(&found.settings, &found.report);
                 failure = Some(Failure {
                     seed: found.settings.seed,
@@ -335,11 +380,15 @@ impl Workbench {
             None => {}
         }
         let (summary, mut inconclusive) = (findings.summary, findings.inconclusive);
+        if failure.is_none() && nondeterminism.is_none() && !findings.is_cancelled {
+            inconclusive = inconclusive.or_else(|| prepared.lack_of_checks(&summary));
+        }
         let is_storm = inconclusive.as_ref().is_some_and(|why| why.gap == search::Gap::Storm);
         let ends = if is_storm { "violates no_storm" } else { "does not end" };
         let storm = inconclusive.as_mut().and_then(|why| why.run.take()).map(|json| {
             prepared.save_run(&Run { json: &json, ends, explanation: &[], is_unshrunk: false }, search.folder)
         });
+        let storm = storm.and_then(|file| file.inspect_err(|problem| unsaved = Some(problem.to_string())).ok());
         Ok(Found {
             held: summary.seeds,
             cancelled: findings.is_cancelled,
@@ -349,7 +398,8 @@ impl Workbench {
             faults_applied: summary.faults_applied,
             causes: findings.causes,
             inconclusive,
-            storm: storm.transpose()?,
+            storm,
+            unsaved,
             checked: summary.properties.iter().map(ToString::to_string).collect(),
             summary,
             snapshot_obstacles: prepared.protocol.snapshot_obstacles(),
@@ -365,7 +415,10 @@ impl Workbench {
         check_mode(&experiment, order)?;
         let protocol = self.registry.protocol_of(&experiment)?;
         let resolve = |values| {
-            let order = Order { values, threads: 1, ..order.clone() };
+            let check = order.check.clone().filter(|check| !is_exception(check)).or_else(|| {
+                Some(experiment.explore_check()?.into_iter().chain(order.check.iter().flatten().cloned()).collect())
+            });
+            let order = Order { values, threads: 1, check: check.or(order.check.clone()), ..order.clone() };
             Resolved::with_protocol(experiment.clone(), None, order, &self.registry, &*protocol)
         };
         let (valid, invalid): (Vec<_>, Vec<_>) =

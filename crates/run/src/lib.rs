@@ -21,6 +21,7 @@ mod handle;
 mod launched_programs;
 mod limits;
 mod memory;
+mod mistakes;
 mod observer;
 mod order;
 mod processes;

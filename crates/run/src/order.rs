@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::{PropertyLine, Runnable};
-use rumormill_core::plan::{Fault, Plan, Timed};
+use rumormill_core::plan::{CONVERGENCE, Fault, Plan};
 use rumormill_core::property::Gap;
 use rumormill_sim::StopRule;
 use rumormill_trace::RunFile;
@@ -273,17 +273,8 @@ pub(super) fn complete_plan(plan: &mut Plan, experiment: &Experiment, protocol: 
         plan.allow(&experiment.allowed_gaps());
     }
     if protocol.is_eventual() && !experiment.is_saved_run() {
-        await_convergence(plan);
+        *plan = std::mem::take(plan).with_convergence(CONVERGENCE);
     }
-}
-
-/// Gives replicas time to converge before the final reads, unless the plan has a time for those.
-fn await_convergence(plan: &mut Plan) {
-    /// As long as Maelstrom waits before its final reads.
-    const CONVERGENCE: Duration = Duration::from_secs(10);
-    let converged = plan.faults.iter().map(Timed::end).max().unwrap_or_default().saturating_add(CONVERGENCE);
-    let untimed = plan.faults.iter_mut().filter(|it| matches!(it.fault, Fault::FinalReads(_)) && it.at.is_zero());
-    untimed.for_each(|reads| reads.at = converged);
 }
 
 pub(super) fn parameter_problem(error: &rumormill_core::ParameterError) -> Problem {

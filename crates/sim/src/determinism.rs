@@ -14,13 +14,25 @@ pub type Stepper<'a> = Box<dyn FnMut(Instant, &mut Vec<Event>) -> bool + 'a>;
 
 /// Describes why two runs of one seed had different digests. Calls `start` to rerun them and find the first difference.
 pub fn describe<'a>(start: &dyn Fn() -> Option<Stepper<'a>>) -> String {
-    let difference = (0..PAIRS).find_map(|_| first_difference([start()?, start()?]));
-    let difference =
-        difference.unwrap_or_else(|| "their traces agree, so they may differ in what they write to disk".into());
+    let difference = difference(start);
     format!(
         "the protocol is nondeterministic: two runs of this seed differ; {difference}\nLook for iteration over a HashMap or \
          HashSet, the wall clock, randomness that is not the context's, and state that is global or shared between clones."
     )
+}
+
+/// Like [`describe`], for hosts. Their maps and clocks are simulated, so other causes are left.
+pub(crate) fn describe_hosts<'a>(start: &dyn Fn() -> Option<Stepper<'a>>) -> String {
+    format!(
+        "a host is nondeterministic: two runs of this seed differ; {}\nLook for real files that change during the \
+         search, and for state that outlives a run.",
+        difference(start)
+    )
+}
+
+fn difference<'a>(start: &dyn Fn() -> Option<Stepper<'a>>) -> String {
+    let difference = (0..PAIRS).find_map(|_| first_difference([start()?, start()?]));
+    difference.unwrap_or_else(|| "their traces agree, so they may differ in what they write to disk".into())
 }
 
 /// Advances both runs in short steps, so that neither trace has to be held in memory.

@@ -201,6 +201,7 @@ impl Director {
                 reads.declared.extend(director.servers.iter().flat_map(|servers| servers.final_calls.clone()));
                 reads.hosts = director.has_servers().then_some(peers as usize);
                 reads.closing = closing;
+                reads.convergence = plan.convergence();
                 director.final_reads = Some(reads);
             } else {
                 director.add(timed.clone());

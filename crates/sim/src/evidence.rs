@@ -47,6 +47,24 @@ impl Inconclusive {
         Self { has_checked_nothing: true, ..Self::new(Gap::NoEvidence, NOTHING_CHECKED) }
     }
 
+    /// Returns the verdict of a search that has had no property to check.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_properties() -> Self {
+        Self::new(
+            Gap::NoEvidence,
+            "no property was checked. Add --check all, or check = all_properties() to the experiment",
+        )
+    }
+
+    /// Returns the verdict of a search that has had no time for a whole run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_runs() -> Self {
+        let text = "nothing was checked: no run ended in time; raise --time-budget".into();
+        Self { gap: Gap::NoEvidence, text, run: None, has_checked_nothing: false }
+    }
+
     pub(crate) fn new(gap: Gap, text: &str) -> Self {
         let allow = format!("allow = [\"{}\"] in the experiment, or Search::allow(Gap::{gap:?})", gap.name());
         Self {
@@ -83,6 +101,7 @@ impl Assessment {
             // A nemesis may leave the calls of one seed no chance. Only final reads can tell.
             Gap::NoSuccess | Gap::NoRecovery if self.has_nemesis => unrecovered > 0,
             Gap::NoSuccess => with_success == 0 || unrecovered > 0,
+            Gap::Idle => self.summary.activity.ended_when_ready > 0,
             _ => matches!(gap, Gap::NoRecovery | Gap::Undecided),
         };
         let mut gaps = self.gaps.iter().filter(|why| !allowed.contains(&why.gap));
@@ -324,9 +343,10 @@ fn is_telling(count: u64, runs: Runs) -> bool {
 
 fn idleness(summary: &Summary) -> Option<Inconclusive> {
     if summary.seeds > 0 && summary.activity.ended_when_ready == summary.seeds {
+        let runs = if summary.seeds == 1 { "the run" } else { "every run" };
         let text =
-            "every run ended as soon as its hosts were ready. Add clients, faults, or stop = time_limit(\"10s\")";
-        return Some(Inconclusive::new(Gap::Idle, text));
+            format!("{runs} ended as soon as its hosts were ready. Add clients, faults, or stop = time_limit(\"10s\")");
+        return Some(Inconclusive::new(Gap::Idle, &text));
     }
     let Handlers { message, timer, request, .. } = summary.activity.handlers;
     let cause = if summary.activity.ended_at_zero == summary.seeds {

@@ -13,6 +13,7 @@ mod journal;
 mod losses;
 mod narrate;
 mod output;
+mod power_cuts;
 mod rank;
 mod reduce;
 mod routine;
@@ -27,16 +28,14 @@ use std::ops::Range;
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::explanation::{Explanation, named_peers};
 use rumormill_core::facts::Symptom;
-use rumormill_core::plan::{Fault, FileSystemModel};
+use rumormill_core::plan::Fault;
 use rumormill_core::time::nanos;
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Outcome, Parameters};
 
 use crate::engine::{CheckedEngine, Control};
 use crate::search::liveness::is_liveness_failure;
-use crate::search::subject::{
-    self, Purpose, Subject, advance, advance_within, guarded, with_grace, with_grace_to_repeat,
-};
+use crate::search::subject::{self, Purpose, Subject, advance, advance_within, guarded, with_grace_to_repeat};
 use crate::search::{Case, Counterexample, GRACE, Search, rounds};
 use crate::shard::activity::activity_of;
 use crate::{Report, Settings, catch_panic};
@@ -268,7 +267,7 @@ impl Explainer<'_> {
                 .turning_point
                 .push("No turning point: none of the similar runs that were tried passes.".into()),
         }
-        explanation.remarks.extend(self.remark_on_file_system());
+        explanation.remarks.extend(self.remark_on_power_cuts());
         if !self.omitted.is_empty() {
             explanation.remarks.push(format!("Before the failure, the simulated Linux {}.", self.omitted.join(", ")));
         }
@@ -318,28 +317,6 @@ impl Explainer<'_> {
         let Ok(end) = (count > whole.journal.window.end).then(record_end).transpose() else { return Vec::new() };
         let run = end.as_ref().unwrap_or(whole);
         routine::cycle(run, &self.candidates(&run.journal, named), named, self.end())
-    }
-
-    /// For a failure with power cuts under the strict model, says whether it also occurs under the default.
-    fn remark_on_file_system(&self) -> Option<String> {
-        let mut faults = self.concrete.plan.faults.iter().map(|timed| &timed.fault);
-        let has_cuts = faults.any(|fault| matches!(fault, Fault::Crash { .. })) || self.concrete.plan.churn.is_some();
-        if !has_cuts || self.concrete.plan.file_system() != Some(FileSystemModel::Strict) {
-            return None;
-        }
-        let mut settings = self.concrete.clone();
-        for timed in &mut settings.plan.faults {
-            if let Fault::FileSystem(model) = &mut timed.fault {
-                *model = FileSystemModel::Default;
-            }
-        }
-        let mut run = self.subject.start(&settings, Purpose::Audit).ok()?;
-        advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace(self.is_cancelled))?;
-        let verdict = match run.report().outcome {
-            Outcome::Completed => "passes, so this run fails only on a file system that promises no more than POSIX",
-            _ => "fails too",
-        };
-        Some(format!("This run has the strict model of power cuts. Under the default (ext4, xfs, btrfs) it {verdict}."))
     }
 
     /// The time of the failure.

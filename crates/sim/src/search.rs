@@ -303,6 +303,9 @@ impl<'a> Search<'a> {
     pub(crate) fn settings_of(&self, seed: u64) -> Settings {
         let mut settings = Settings { seed, ..(self.settings)(seed) };
         settings.plan.allow(&self.allowed);
+        if self.subject.is_eventually_consistent() {
+            settings.plan = settings.plan.with_convergence(rumormill_core::plan::CONVERGENCE);
+        }
         settings
     }
 

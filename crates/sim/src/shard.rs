@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use rumormill_core::behaviour::{Behaviour, Behaviours};
+use rumormill_core::behaviour::Behaviour;
 use rumormill_core::facts::Complaint;
-use rumormill_core::plan::{Churn, Conditions, Disk as DiskPlan, Fault, FileSystemModel, Timed};
+use rumormill_core::plan::{Churn, Conditions, Disk as DiskPlan, Fault, Situation, Timed};
 use rumormill_core::{Init, Parameters, PeerId, Protocol, Seat};
 
 use crate::Settings;
@@ -56,13 +56,13 @@ const POLL_EVENTS: u64 = 128;
 /// The immutable data that all shards of a run share.
 pub(crate) struct Shared {
     pub(crate) seed: u64,
-    pub(crate) shared_start: Option<rumormill_core::plan::SharedStart>,
     pub(crate) peers: u32,
     /// The number of peers in each shard. The last shard may have fewer.
     pub(crate) per_shard: u32,
     pub(crate) disk: DiskPlan,
     pub(crate) churn: Option<Churn>,
-    pub(crate) file_system: Option<FileSystemModel>,
+    /// What all machines know from the beginning.
+    pub(crate) situation: Situation,
     pub(crate) has_final_reads: bool,
     pub(crate) time_limit: u64,
     /// The conditions of links without faults.
@@ -113,6 +113,8 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     pub(crate) disks: Sparse<Disk<HeldEffect<P, F>>>,
     pub(crate) backlogs: Sparse<Backlog<EventOf<P, F>>>,
     pub(crate) clocks: Sparse<Clock>,
+    /// When each machine's power last failed.
+    power_cuts: Sparse<u64>,
     pub(crate) targets: Targets,
     pub(crate) recorder: F::Recorder,
     pub(crate) tally: Tally,
@@ -203,9 +205,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let neighbors = Neighbors::new(settings.topology, shared.seed, shared.peers, first, metas);
         let (sessions, mut network) = (
             sessions::Sessions::of(&settings.plan),
-            Network::new(shared.seed, &settings.plan.network).sharing(shared.shared_start),
+            Network::new(shared.seed, &settings.plan.network).sharing(shared.situation.shared_start),
         );
-        if Behaviours::of(shared.file_system).has(Behaviour::DrawsByTime) && P::tested_servers(&config).is_some() {
+        if shared.situation.has(Behaviour::DrawsByTime) && P::tested_servers(&config).is_some() {
             network.draw_by_time();
         }
         if sessions.is_some() {
@@ -236,6 +238,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             catches_panics: false,
             short_timers: Sparse::default(),
             short_timers_at: 0,
+            power_cuts: Sparse::default(),
             probe: None,
             observer: None,
             monitor: None,
@@ -305,6 +308,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             disks: self.disks.clone(),
             backlogs: self.backlogs.clone(),
             clocks: self.clocks.clone(),
+            power_cuts: self.power_cuts.clone(),
             targets: self.targets.clone(),
             recorder: self.recorder.clone(),
             tally: self.tally,

@@ -20,9 +20,10 @@ use crate::recoveries::{ActiveFault, is_input, is_recovery, remove_redundant_rec
 use crate::search::corpus::Reseeding;
 use crate::search::jobs::reseed;
 use crate::search::liveness::{is_liveness_failure, without_faults};
+use crate::search::part::FailedRun;
 use crate::search::subject::{Purpose, advance, guarded, reason, with_grace};
 use crate::search::{Counterexample, Finding, Progress, Search};
-use crate::{Digest, Report, Settings, lighter_plans};
+use crate::{Report, Settings, lighter_plans};
 
 /// The maximum number of runs that shrinking tries. With long runs, the event budget is exhausted first.
 pub const SHRINK_TRIES_MAX: u32 = 10_000;
@@ -53,16 +54,14 @@ const LONG_RUN: u64 = 10_000;
 
 const MILLISECOND: Duration = Duration::from_millis(1);
 
+/// A size counts as one that a property does not fit if this many seeds fail there without any fault.
+const CALM_SEEDS: u64 = 3;
+
 /// Checks that a failure replays from its concrete plan, then shrinks and explains it. `events` is the cost of the
 /// search so far, which sets the budget for retrying with fewer peers.
-pub(crate) fn confirm(
-    search: &Search<'_>,
-    settings: Settings,
-    digest: Digest,
-    events: u64,
-    branched_at: Option<Duration>,
-    is_cancelled: &dyn Fn() -> bool,
-) -> Option<Finding> {
+pub(crate) fn confirm(search: &Search<'_>, failed: FailedRun, events: u64, is_cancelled: &dyn Fn() -> bool) -> Finding {
+    let FailedRun { settings, report: first_report, reason: first_reason, branched_at, .. } = failed;
+    let digest = first_report.digest;
     debug_assert!(!settings.plan.is_adaptive(), "only a concrete plan is shrunk");
     let seed = settings.seed;
     let subject = &search.subject;
@@ -70,14 +69,15 @@ pub(crate) fn confirm(
         let mut run = subject.start_cold(&settings, Purpose::Audit)?;
         // The time budget does not end this run, because the search would then pass although it has found a failure.
         if advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace(&|| search.is_cancelled())).is_none() {
-            return Ok(None);
+            let found = Counterexample::explained(search, settings, first_report, first_reason, is_cancelled);
+            return Ok(Finding::Counterexample(Counterexample { is_minimal: false, branched_at, ..found }.into()));
         }
         let report = run.report();
         if let Some(why) = report.refusal() {
             return Err(why.into());
         }
         if report.digest != digest || report.outcome == Outcome::Completed {
-            return Ok(Some(Finding::Nondeterminism { seed, text: subject.describe_nondeterminism(&settings) }));
+            return Ok(Finding::Nondeterminism { seed, text: subject.describe_nondeterminism(&settings) });
         }
         (search.progress)(Progress::Shrinking { tries: 0, settings: &settings, report: &report });
         let active = remove_redundant_recoveries(&mut settings.clone());
@@ -94,6 +94,7 @@ pub(crate) fn confirm(
             unapplied: run.unapplied_faults(),
             active,
             needs_liveness: false,
+            keeps_peers: false,
             style: if branched_at == Some(Duration::ZERO) { Style::Episodes } else { Style::Independent },
             tries: 0,
             events: 0,
@@ -106,12 +107,12 @@ pub(crate) fn confirm(
         debug_assert_ne!(report.outcome, Outcome::Completed, "shrinking keeps the failure");
         debug_assert!(!settings.plan.is_adaptive(), "a counterexample replays without a nemesis");
         if subject.reuses_work() && report.digest != digest && !repeats_cold(search, &settings, &report)? {
-            return Ok(Some(Finding::Nondeterminism { seed, text: subject.describe_nondeterminism(&settings) }));
+            return Ok(Finding::Nondeterminism { seed, text: subject.describe_nondeterminism(&settings) });
         }
         let found = Counterexample::explained(search, settings, report, reason, is_cancelled);
-        Ok(Some(Finding::Counterexample(Counterexample { tries, is_minimal, branched_at, ..found }.into())))
+        Ok(Finding::Counterexample(Counterexample { tries, is_minimal, branched_at, ..found }.into()))
     });
-    found.unwrap_or_else(|text| Some(Finding::Invalid { seed, text }))
+    found.unwrap_or_else(|text| Finding::Invalid { seed, text })
 }
 
 /// Checks that the run which will be saved owes nothing to earlier ones, unless the search is cancelled.
@@ -142,6 +143,8 @@ struct Shrinker<'a> {
     active: BTreeSet<ActiveFault>,
     /// Whether the original run satisfies liveness once its faults are removed. If so, candidates must too.
     needs_liveness: bool,
+    /// Whether the property has turned out to hold only for enough peers, as one about "three of five" does.
+    keeps_peers: bool,
     /// Whether this is a liveness failure. If so, client calls and recoveries are not moved in time.
     is_liveness: bool,
     tries: u32,
@@ -257,13 +260,30 @@ impl Shrinker<'_> {
             .is_some_and(|run| !self.search.subject.lacks_liveness(&run.report()))
     }
 
+    /// Whether a candidate always fails without faults, although the best run's size does not. Its failure is then
+    /// another one, and the sizes in between are suspect too.
+    fn fails_by_its_size(&mut self, candidate: &Settings) -> bool {
+        let best = self.best.clone();
+        let mut fails_calmly = |settings: &Settings, offset: u64| {
+            let calm = Settings { seed: settings.seed.wrapping_add(offset), ..without_faults(settings) };
+            self.run(&calm, Instant::MAX, |_| {}).is_some_and(|run| self.fails(&run.report()))
+        };
+        self.keeps_peers = (0..CALM_SEEDS).all(|offset| fails_calmly(candidate, offset))
+            && !(0..CALM_SEEDS).any(|offset| fails_calmly(&best, offset));
+        self.keeps_peers
+    }
+
     /// Runs a candidate, and accepts it as the new best if it reproduces the failure.
     fn attempt(&mut self, mut candidate: Settings) -> bool {
         candidate.plan.faults.sort_by_key(|timed| timed.at);
         if !remove_redundant_recoveries(&mut candidate).is_subset(&self.active) || candidate == self.best {
             return false;
         }
-        let until = if candidate.peers < self.best.peers { Instant::MAX } else { self.horizon() };
+        let has_fewer_peers = candidate.peers < self.best.peers;
+        if has_fewer_peers && self.keeps_peers {
+            return false;
+        }
+        let until = if has_fewer_peers { Instant::MAX } else { self.horizon() };
         let run = self.run(&candidate, until, |_| {});
         let Some(run) = run else { return false };
         let report = run.report();
@@ -278,7 +298,8 @@ impl Shrinker<'_> {
         let has_other_input = inputs(&candidate) != inputs(&self.best) || candidate.parameters != self.best.parameters;
         let is_kept = self.fails(&report)
             && (inputs(&candidate) == inputs(&self.best) || !self.depends_on_all_calls(&report))
-            && (!has_other_input || !self.needs_liveness || self.is_live_without_faults(&candidate));
+            && (!has_other_input || !self.needs_liveness || self.is_live_without_faults(&candidate))
+            && !(has_fewer_peers && self.fails_by_its_size(&candidate));
         if is_kept {
             self.best = candidate;
             self.report = report;
@@ -297,7 +318,10 @@ impl Shrinker<'_> {
 
     /// Searches for the failure with fewer peers and new random faults, since the original faults rarely reproduce it.
     fn retry_smaller(&mut self, events: u64) {
-        'smaller: while self.adaptive.plan.is_adaptive() && self.events < self.search.subject.shrink_budget / 4 {
+        'smaller: while !self.keeps_peers
+            && self.adaptive.plan.is_adaptive()
+            && self.events < self.search.subject.shrink_budget / 4
+        {
             let peers = self.adaptive.peers;
             for mut smaller in (self.search.smaller)(&self.adaptive).into_iter().filter(|smaller| smaller.peers < peers)
             {

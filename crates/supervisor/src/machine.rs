@@ -23,7 +23,8 @@ use rumormill_kernel::linux::{JOB_STREAMS, Kernel, Pid, Stop};
 
 use crate::deployment::HostSpec;
 use crate::deployment::declared::Ready;
-use crate::deployment::policy::{Fate, Restart};
+use crate::deployment::policy::{Fate, Policy, Restart};
+use crate::reuse::divergence::Mark;
 use crate::reuse::snapshot_cache::SnapshotCache;
 use crate::reuse::tape::Processes;
 use crate::roles::hosted::Code;
@@ -40,8 +41,6 @@ const INPUT_BYTES_MAX: usize = 256 << 20;
 pub(crate) struct Machine {
     state: State,
     processes: Processes,
-    /// What the host's command is forked from, until it has started.
-    template: Option<Rc<Template>>,
 }
 
 pub(crate) struct Snapshot {
@@ -49,7 +48,7 @@ pub(crate) struct Snapshot {
     image: FrozenProcesses,
 }
 
-/// All of a machine that is plain data.
+/// All of a machine that a snapshot can simply clone.
 #[derive(Clone)]
 struct State {
     host: Rc<HostSpec>,
@@ -60,6 +59,8 @@ struct State {
     first_pid: Pid,
     jobs: BTreeMap<Pid, Job>,
     is_first_life: bool,
+    /// What each start of the host's command is forked from.
+    template: Option<Rc<Template>>,
 }
 
 fn interrupt(jobs: &mut BTreeMap<Pid, Job>) -> impl Iterator<Item = (Job, JobEnd)> {
@@ -72,7 +73,7 @@ impl Snapshot {
     }
 
     pub fn restore(&self) -> nix::Result<Machine> {
-        Ok(Machine { state: self.state.clone(), processes: Processes::new(self.image.thaw()?, None), template: None })
+        Ok(Machine { state: self.state.clone(), processes: Processes::new(self.image.thaw()?, None) })
     }
 }
 
@@ -86,6 +87,8 @@ impl Machine {
         let behaviours = boot.situation.behaviours();
         let is_first_life = boot.situation.incarnation == 0;
         let mut kernel = Kernel::boot(host.machine(behaviours), boot, remains);
+        kernel.set_privileges(host.privileges);
+        kernel.serve_names(Arc::clone(&host.names));
         if let Some(seed) = own_seed {
             kernel.reseed_choices(&mut Rng::new(seed));
         }
@@ -100,8 +103,9 @@ impl Machine {
             jobs: BTreeMap::new(),
             fate: Fate::default(),
             is_first_life,
+            template: None,
         };
-        Self { state, processes: Processes::new(tracees, tapes), template: None }
+        Self { state, processes: Processes::new(tracees, tapes) }
     }
 
     /// Like [`Machine::boot`], for hosted code.
@@ -111,13 +115,19 @@ impl Machine {
             harness.orders.extend(code.greeting.bytes());
         }
         harness.add_order(birth.order.as_deref().unwrap_or_default());
-        let mut machine = Self { template, ..Self::boot(birth, tracees, None) };
+        let mut machine = Self::boot(birth, tracees, None);
+        machine.state.template = template;
         machine.state.program = Program::of(Some(harness));
         machine
     }
 
     pub fn name(&self) -> &str {
         &self.state.host.name
+    }
+
+    /// Returns the marks of its steps since the last call.
+    pub fn take_marks(&mut self) -> Arc<[Mark]> {
+        self.state.program.marks.drain(..).collect()
     }
 
     pub fn is_first_life(&self) -> bool {
@@ -156,6 +166,7 @@ impl Machine {
         if ends_setup {
             kernel.end_setup();
         }
+        outcome.ended_at = kernel.now();
         program.watch.iter().for_each(|watch| watch.pass_on_calls(kernel, activation.clocks));
         match result {
             Err(Stop::Unsupported(what)) => return Err(self.refusal(&what)),
@@ -265,11 +276,11 @@ impl Machine {
     }
 
     fn start(&mut self, pid: u32) -> Result<(), String> {
-        let Self { state: State { host, kernel, program, fate, .. }, processes, template } = self;
+        let Self { state: State { host, kernel, program, fate, template, .. }, processes } = self;
         let HostSpec { command, environment, .. } = &**host;
         *fate = Fate::default();
-        let template = template.take();
-        match &template {
+        program.harness.iter_mut().for_each(|harness| harness.begin());
+        match template {
             Some(template) => *processes = Processes::new(template.fork(pid)?, None),
             None => processes.start(pid)?,
         }
@@ -298,7 +309,6 @@ impl Machine {
         outcome: &mut Outcome,
     ) -> Result<(), Stop> {
         let Self { state: State { host, kernel, program, fate, jobs, .. }, processes, .. } = self;
-        let policy = host.policy;
         fate.is_stopping |= matches!(input, Input::Terminate | Input::Kill);
         if matches!(input, Input::Terminate | Input::Kill) {
             outcome.ended_jobs.extend(interrupt(jobs));
@@ -311,6 +321,8 @@ impl Machine {
         if !kernel.is_busy() && guest.program.harness.as_mut().is_some_and(|harness| harness.become_idle()) {
             kernel.run(&mut guest, Input::Unpark)?;
         }
+        fate.restart = guest.program.harness.as_ref().and_then(|harness| harness.restart);
+        let policy = Policy { restart: fate.restart.unwrap_or(host.policy.restart), ..host.policy };
         if !kernel.has(Behaviour::EveryExitIsJudged) {
             let failed = kernel.take_exits().into_iter().find(|exit| exit.fails_the_command());
             outcome.failure = failed.map(|exit| Breakdown::of_exit(exit.status(), exit.to_string()));
@@ -353,6 +365,9 @@ impl Machine {
             program.end_lines([1, 2]);
         }
         outcome.fate = *fate;
+        if fate.has_ended || outcome.failure.is_some() || !outcome.ended_jobs.is_empty() {
+            outcome.recent_omissions = kernel.recent_omissions();
+        }
         outcome.has_served = kernel.has_served();
         outcome.is_listening = match host.ready {
             Some(Ready::Port(port)) => kernel.listens_at(port.get()),

@@ -58,6 +58,8 @@ pub struct Supervised {
 
     starting: Option<Starting>,
     startup: startup::Startup,
+    /// Whether its command has come to rest in this life.
+    has_rested: bool,
     pub(crate) fate: Fate,
     /// The monotonic time at which the command was last started.
     pub(crate) started_at: Instant,
@@ -96,6 +98,7 @@ impl Supervised {
             restart_delay: Duration::ZERO,
             starting: None,
             startup: Default::default(),
+            has_rested: false,
             commands: Default::default(),
             assertions: Default::default(),
             lives: Weak::new(),

@@ -7,6 +7,7 @@
 //! key, so their starts are taped one level lower, between the kernel and the processes.
 
 pub(crate) mod cache;
+pub(crate) mod divergence;
 pub(crate) mod lives;
 pub(crate) mod memo;
 pub(crate) mod shared_start;

@@ -13,6 +13,7 @@
 mod core_file;
 mod exec;
 mod functions;
+mod guards;
 mod handlers;
 mod image;
 mod instructions;
@@ -57,6 +58,10 @@ pub(crate) const PROBE: Signal = Signal::SIGURG;
 
 /// The signals that an instruction can cause.
 const FAULTS: [Signal; 5] = [Signal::SIGSEGV, Signal::SIGBUS, Signal::SIGILL, Signal::SIGFPE, Signal::SIGTRAP];
+
+/// A trap that may be ours is a refusal, and never the program's crash.
+const COPIED_BREAKPOINT: &str =
+    "a breakpoint or a copy of its own code, on a machine without protection keys (pku in /proc/cpuinfo)";
 
 /// The value of `orig_rax` with which the real kernel skips a call, and does not restart it.
 const NO_CALL: u64 = u64::MAX;
@@ -277,7 +282,12 @@ impl Tracees {
                 WaitStatus::Stopped(_, Signal::SIGTRAP) if let Some(step) = self.arrive_at_switch_point(id)? => {
                     break step;
                 }
-                WaitStatus::Stopped(_, Signal::SIGSEGV) if self.processor.emulate(real, it, loader, counter)? => {}
+                WaitStatus::Stopped(_, Signal::SIGSEGV)
+                    if self.processor.emulate(real, it, loader, counter, &self.tools.clocks)? => {}
+                WaitStatus::Stopped(_, Signal::SIGSEGV) if self.lift_guard(id)? => {}
+                WaitStatus::Stopped(_, Signal::SIGTRAP) if self.has_unguarded_breakpoints(id) => {
+                    break Step::Stopped(Stop::Unsupported(COPIED_BREAKPOINT.into()));
+                }
                 WaitStatus::Stopped(_, signal) if FAULTS.contains(&signal) => {
                     break Step::Fault { signal: signal as i32, code: ptrace::getsiginfo(real)?.si_code };
                 }
@@ -305,6 +315,16 @@ impl Tracees {
             WaitStatus::Exited(..) | WaitStatus::Signaled(..) => Err(Errno::ESRCH),
             status => Ok(status),
         }
+    }
+
+    /// Prepares for a call that unmaps or replaces a range of a thread's memory.
+    fn give_up_range(&mut self, id: Tid, address: u64, length: u64) -> Result<(), i32> {
+        if stub::overlaps(address, length) {
+            self.shortage = Some(format!("the addresses around {:#x}, where the simulator has its pages", stub::VDSO));
+            return Err(libc::EINVAL);
+        }
+        raw(self.process_of(id))?.switch_points.forget(address..address.saturating_add(length));
+        Ok(())
     }
 
     fn clone_thread(&mut self, id: Tid, spawn: Spawn) -> nix::Result<()> {
@@ -340,10 +360,17 @@ impl Tracer for Tracees {
     }
 
     fn execute(&mut self, id: Tid, Call(number, arguments): Call) -> Result<u64, i32> {
+        let [address, length, _, flags, ..] = arguments;
+        if number == libc::SYS_munmap || number == libc::SYS_mmap && flags & libc::MAP_FIXED as u64 != 0 {
+            self.give_up_range(id, address, length)?;
+        }
         raw(self.thread(id).and_then(|thread| thread.call(number, &arguments)))
     }
 
     fn map(&mut self, id: Tid, source: &Source, request: MapRequest) -> Result<u64, i32> {
+        if request.flags & libc::MAP_FIXED as u32 != 0 {
+            self.give_up_range(id, request.address, request.length)?;
+        }
         if request.protection & libc::PROT_EXEC as u32 != 0 {
             raw(self.process_of(id))?.switch_points.edition = None;
         }

@@ -9,7 +9,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rumormill_check::workload::{Call, Workload};
-use rumormill_core::plan::{Clients, Disk, Fault, FileSystemModel, FinalReads, Nemesis, Peers, Plan};
+use rumormill_core::plan::{
+    Clients, Disk, Fault, FileSystemModel, FinalReads, FirstStart, Nemesis, Peers, Plan, Timed,
+};
 use rumormill_core::property::{CheckResult, Gap, Property, World};
 use rumormill_core::{Launch, Rng, Topology};
 use rumormill_sim::Settings;
@@ -64,16 +66,29 @@ pub struct Cluster {
     pub(crate) hosts: Vec<Program>,
     /// Whether a property reads the published states.
     pub(crate) reads_published: bool,
+    first_start: Option<FirstStart>,
     workload: Option<Calls>,
     properties: Vec<Property<Host>>,
 }
 
 pub(crate) struct Program {
     pub name: String,
-    role: Role,
+    pub role: Role,
     pub main: Box<dyn Fn() -> Result + Send + Sync>,
     pub arguments: Vec<String>,
     pub variables: Vec<(String, String)>,
+    pub restart: Option<Restart>,
+    pub may_panic: bool,
+}
+
+/// When a host's process is started again, as with Docker's `restart` and systemd's `Restart=`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Restart {
+    /// After its `main` has returned an error, or it has exited with a code other than 0.
+    OnFailure,
+    /// After any exit.
+    Always,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -127,6 +142,7 @@ impl Cluster {
             loop_timeout: Duration::from_secs(5),
             hosts: Vec::new(),
             reads_published: false,
+            first_start: None,
             workload: None,
             properties: Vec::new(),
         };
@@ -150,8 +166,16 @@ impl Cluster {
             "two hosts are named {name:?}; rename one"
         );
         assert!(self.hosts.len() < HOSTS_MAX, "a cluster has at most {HOSTS_MAX} hosts and clients; use fewer");
-        let (arguments, variables) = Default::default();
-        self.hosts.push(Program { name: name.into(), role, main: Box::new(main), arguments, variables });
+        let (arguments, variables, restart, may_panic) = Default::default();
+        self.hosts.push(Program {
+            name: name.into(),
+            role,
+            main: Box::new(main),
+            arguments,
+            variables,
+            restart,
+            may_panic,
+        });
         self.hosts.len() as u32
     }
 
@@ -231,6 +255,38 @@ impl Cluster {
         self.program(host).variables.push((name.into(), value));
     }
 
+    /// Starts a host's process again when it exits, after a delay that grows from 0.1 to 5 s. Its errors then fail no run.
+    ///
+    /// # Panics
+    /// When no host has this name yet.
+    #[track_caller]
+    pub fn restart(&mut self, host: &str, policy: Restart) {
+        self.named(host).restart = Some(policy);
+    }
+
+    /// Lets panics in a host unwind, for a service that survives the panic of one request. One that ends `main` is
+    /// an exit with the code 101.
+    ///
+    /// # Panics
+    /// When no host has this name yet.
+    #[track_caller]
+    pub fn allow_panics(&mut self, host: &str) {
+        self.named(host).may_panic = true;
+    }
+
+    /// Chooses whether a power cut can lose what hosts have written while they first started.
+    pub fn first_start(&mut self, start: FirstStart) {
+        self.first_start = Some(start);
+    }
+
+    #[track_caller]
+    fn named(&mut self, name: &str) -> &mut Program {
+        let Some(program) = self.hosts.iter_mut().find(|host| host.name == name) else {
+            panic!("no host is named {name:?}; add it first")
+        };
+        program
+    }
+
     #[track_caller]
     fn program(&mut self, number: u32) -> &mut Program {
         let program = (number as usize).checked_sub(1).and_then(|index| self.hosts.get_mut(index));
@@ -305,6 +361,7 @@ impl Cluster {
         }
         let faults = self.nemesis.as_ref().map_or(Duration::ZERO, |nemesis| nemesis.duration + nemesis.settle);
         let mut plan = plan.with_fault(self.duration, Fault::Wait);
+        plan.faults.extend(self.first_start.map(|start| Timed { at: Duration::ZERO, fault: Fault::FirstStart(start) }));
         plan.add_machine_defaults(self.file_system, Some(self.recovery_time));
         plan.allow(&self.allow);
         Settings {

@@ -10,10 +10,14 @@ use rumormill_kernel::net::address_of;
 use serde::Serialize;
 use tracing_core::{Dispatch, Field, Level, LevelFilter, Metadata, span};
 
+use crate::cluster::{Program, Role};
 use crate::{Cluster, hosted};
 
 /// The cluster, in a process that runs hosts.
 pub(crate) static CLUSTER: OnceLock<Cluster> = OnceLock::new();
+
+/// What this process runs, if it is a host of its own.
+pub(crate) static HOST: OnceLock<&Program> = OnceLock::new();
 
 /// A request that is no system call. It borrows, so that memory is freed on the heap that it came from.
 pub(crate) enum Service<'a> {
@@ -65,7 +69,22 @@ pub(crate) fn main(index: usize) {
 
 pub(crate) fn fail(error: &dyn std::error::Error) {
     let causes = std::iter::successors(Some(error), |error| error.source()).map(ToString::to_string);
-    ask(Service::Fail(&format!("returned the error: {}", causes.collect::<Vec<_>>().join(": "))));
+    let what = format!("returned the error: {}", causes.collect::<Vec<_>>().join(": "));
+    if HOST.get().is_some_and(|host| host.restart.is_some()) {
+        ask(Service::Note(&what));
+        std::process::exit(1);
+    }
+    ask(Service::Fail(&(what + &server().map(restart_advice).unwrap_or_default())));
+}
+
+/// Returns the name of this process's host, unless that is a client.
+fn server() -> Option<&'static str> {
+    HOST.get().filter(|host| host.role == Role::Server).map(|host| &*host.name)
+}
+
+/// Continues the text of a failure that a restart policy would accept.
+pub(crate) fn restart_advice(host: &str) -> String {
+    format!("\nIf it relies on being restarted, add: cluster.restart({host:?}, Restart::OnFailure);")
 }
 
 /// Waits for the text of a client's next call.
@@ -110,7 +129,14 @@ pub(crate) fn install_hooks() {
     std::panic::set_hook(Box::new(move |panic| {
         let location = panic.location().map(ToString::to_string).unwrap_or_default();
         // The supervisor reads this as it does the report of any runtime, so it must keep the wording of Rust's own.
-        ask(Service::Fail(&format!("panicked at {location}: {}", panic.payload_as_str().unwrap_or("no message"))));
+        let what = format!("panicked at {location}: {}", panic.payload_as_str().unwrap_or("no message"));
+        if HOST.get().is_some_and(|host| host.may_panic) {
+            ask(Service::Note(&what));
+            return;
+        }
+        let advice =
+            server().map(|host| format!("\nIf it is meant to survive that, add: cluster.allow_panics({host:?});"));
+        ask(Service::Fail(&(what + &advice.unwrap_or_default())));
         previous(panic);
     }));
     _ = rumormill_assert::SIMULATOR.set(|event| {

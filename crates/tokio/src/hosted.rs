@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ffi::CStr;
 use std::io::{BufRead, BufReader, Read, Write};
+use std::panic::AssertUnwindSafe;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, OnceLock};
@@ -13,13 +14,16 @@ use rumormill_supervisor::{Code, Request, SwitchPoint};
 use crate::effect::Effect;
 use crate::guest::{self, CLUSTER, Service};
 use crate::sys::{self, HOST_MARK, Orders, Start};
-use crate::{Cluster, Setup, switch_points};
+use crate::{Cluster, Restart, Setup, switch_points};
 
 /// The greeting has the test's folder and its variables, each with a zero after it, and then this.
 const GREETING_END: &str = "\0\n";
 
 /// Linux gives a process at most a quarter of its stack for variables.
 const GREETING_BYTES_MAX: usize = 4 << 20;
+
+/// The exit code of a Rust program whose main thread has panicked.
+const PANIC_CODE: i32 = 101;
 
 static IS_HOST: AtomicBool = AtomicBool::new(false);
 
@@ -88,9 +92,14 @@ pub(crate) fn main(setup: Setup, mut start: Start) -> i32 {
         return 1;
     };
     start.finish([&host.name].into_iter().chain(&host.arguments), &host.variables);
-    (host.main)().unwrap_or_else(|error| guest::fail(&*error));
+    _ = guest::HOST.set(host);
+    if let Some(policy) = host.restart {
+        sys::write_request(Request::Restart, if policy == Restart::Always { "always" } else { "on-failure" });
+    }
+    let result =
+        std::panic::catch_unwind(AssertUnwindSafe(|| (host.main)().unwrap_or_else(|error| guest::fail(&*error))));
     _ = std::io::stdout().flush();
-    0
+    result.map_or(PANIC_CODE, |()| 0)
 }
 
 /// Passes a request to the supervisor.

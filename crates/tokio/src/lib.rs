@@ -42,7 +42,7 @@ mod switch_points;
 #[allow(unsafe_code, reason = "replacing `main` and making raw system calls have no safe form")]
 mod sys;
 
-pub use cluster::{Cluster, Published};
+pub use cluster::{Cluster, Published, Restart};
 pub use guest::{choose, publish};
 #[allow(deprecated)]
 pub use legacy::{check, run};

@@ -19,6 +19,7 @@ use serde_json::Value;
 
 use crate::cluster::{Layout, Role};
 use crate::effect::Effect;
+use crate::guest::restart_advice;
 
 /// A simulated host, as the protocol type of a [`Cluster`](crate::Cluster)'s properties.
 pub struct Host {
@@ -72,7 +73,12 @@ impl Process for OwnProcess {
             has_returned |= matches!(effect, Effect::Done);
             host.apply(cx, effect);
         }
-        host.error = self.supervised.complaint().filter(|_| host.violation.is_none());
+        let (name, role) = host.identity(cx.config);
+        let advised = |complaint: Complaint| match *role == Role::Server && complaint.is_error_exit() {
+            true => complaint.reworded(|text| format!("{text}{}", restart_advice(name))),
+            false => complaint,
+        };
+        host.error = self.supervised.complaint().filter(|_| host.violation.is_none()).map(advised);
         if has_ended && !host.is_stopping {
             cx.done();
         } else if has_returned && host.is_stopping {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use rumormill_core::Instant;
 use rumormill_core::explanation::Names;
 use rumormill_core::facts::{ClientCall, Refusal};
+use rumormill_core::plan::words::SCAFFOLDING;
 use rumormill_core::property::label;
 use rumormill_core::trace::{Event, EventId, Kind, LABEL, OUTPUT, READY};
 use serde::Serialize;
@@ -15,9 +16,8 @@ use crate::scan::Scan;
 /// The most memory for lines, in MiB. Later lines are left out, with a note.
 const MIB_MAX: usize = 1 << 10;
 
-/// The entries of a plan that only set up the run.
-const SETTINGS: [&str; 8] =
-    ["await_ready", "drop_in_flight", "event_limit", "file_system", "reseed", "sessions", "shared_start", "wait"];
+/// The entries of a plan that only set up the run, besides [`SCAFFOLDING`].
+const SETTINGS: [&str; 3] = ["drop_in_flight", "reseed", "sessions"];
 
 /// The output of a run's peers, with its faults and violations.
 #[derive(Clone, Debug, Default)]
@@ -108,7 +108,9 @@ impl Logs {
             (Kind::Note, READY) => _ = self.unready.remove(&peer),
             (Kind::Crashed, _) if let Some(refusal) = Refusal::parse(text) => self.notes.push(refusal.why().into()),
             (Kind::Violated, _) if Refusal::parse(text).is_some() => {}
-            (Kind::Fault, name) if SETTINGS.contains(&name) || ClientCall::in_event(event).is_some() => {}
+            (Kind::Fault, name)
+                if SETTINGS.contains(&name) || SCAFFOLDING.contains(&name) || ClientCall::in_event(event).is_some() => {
+            }
             (Kind::Fault, name) => {
                 self.latest_fault = Some(event.time);
                 self.push(event, LineKind::Fault, if text.is_empty() { name } else { text });

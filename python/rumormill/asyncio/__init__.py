@@ -27,6 +27,13 @@ class Host(Protocol):
     call_errors: ClassVar[tuple[type[BaseException], ...]] = ()
     """The exceptions besides `OSError` and timeouts after which a call's outcome is unknown. Others fail the run."""
 
+    restart_policy: ClassVar[str] = "no"
+    """With "on-failure", an exception in `main` or an exit with an error starts the program again, and fails no run.
+    With "always", any exit does. It needs `isolate = True`."""
+
+    allow_task_errors: ClassVar[bool] = False
+    """Whether an exception that ends only one task, callback or thread is just noted. It needs `isolate = True`."""
+
     def main(self) -> Any:
         """The program, usually an `async def`. Its tasks go on after it has returned."""
 

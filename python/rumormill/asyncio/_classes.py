@@ -17,6 +17,10 @@ from rumormill._reason import describe
 # What faults cause in correct programs. A task that ends with one of these is only noted.
 NETWORK_ERRORS = (ConnectionError, TimeoutError, asyncio.TimeoutError, asyncio.IncompleteReadError)
 
+RESTART_POLICIES = ("no", "on-failure", "always")
+
+TASK_ADVICE = "If it is meant to survive that, add to its class: allow_task_errors = True"
+
 
 class Place(typing.Protocol):
     """Where a host runs."""
@@ -56,7 +60,7 @@ def takes_calls(kind: Any) -> bool:
     return kind.call is not Host.call
 
 
-def has_hosts(protocol: type[Protocol]) -> bool:
+def has_hosts(protocol: type[Protocol], is_isolated: bool = False) -> bool:
     """Returns whether the peers are hosts, after checking them."""
     from rumormill.asyncio import Host
 
@@ -69,6 +73,10 @@ def has_hosts(protocol: type[Protocol]) -> bool:
             raise Refusal(f"{it.__name__}.{handler} would never be called; a host has main and call")
         if it.main is Host.main and not takes_calls(it):
             raise Refusal(f"{it.__name__} has no program; define async def main(self)")
+        if it.restart_policy not in RESTART_POLICIES:
+            raise Refusal(f"{it.__name__}.restart_policy must be one of {', '.join(map(repr, RESTART_POLICIES))}")
+        if not is_isolated and (it.restart_policy != "no" or it.allow_task_errors):
+            raise Refusal(f"restart_policy and allow_task_errors of {it.__name__} need python(.., isolate = True)")
         if not inspect.iscoroutinefunction(it.call):
             raise Refusal(f"{it.__name__}.call must be an async def")
     return bool(hosts)

@@ -4,15 +4,12 @@ from __future__ import annotations
 
 import json
 import os
-from contextlib import suppress
 from typing import Any, NoReturn
 
 REPORT, NOTE, FAULT_POINT, FAIL, REFUSE, PREPARED, ORDER, ORDER_OR_IDLE = range(0x7FFF_0000, 0x7FFF_0008)
+RESTART, ASSERTION = range(0x7FFF_0008, 0x7FFF_000A)
 
 READ_BYTES = 1 << 14
-
-# Where any program on the simulated Linux declares its assertions (docs/antithesis.md).
-ASSERTIONS = "/run/antithesis/sdk.jsonl"
 
 
 def ask(request: int, text: str = "") -> int:
@@ -28,9 +25,7 @@ def fail(why: str) -> NoReturn:
 def require(goal: str, is_met: bool) -> None:
     """Makes a search inconclusive unless one of its runs meets the goal."""
     assertion = {"message": goal, "assert_type": "always", "must_hit": True, "hit": is_met, "condition": is_met}
-    # The program may have used up its descriptors.
-    with suppress(OSError), open(ASSERTIONS, "ab", buffering=0) as file:
-        file.write(json.dumps({"antithesis_assert": assertion}).encode())
+    ask(ASSERTION, json.dumps({"antithesis_assert": assertion}))
 
 
 def fault_point(name: str) -> bool:

@@ -169,7 +169,7 @@ def load_child(target: str, channel: Channel, scratch: str) -> Child:
     except Refusal as refusal:
         is_about_files = any(it in str(refusal) for it in ("PermissionError", "FileNotFoundError", "unable to open"))
         raise Refusal(f"{refusal}\n{IMPORT_ADVICE}" if is_about_files else str(refusal)) from None
-    if not has_hosts(protocol):
+    if not has_hosts(protocol, is_isolated=True):
         raise Refusal(f"isolate = True needs a subclass of rumormill.asyncio.Host, which {protocol.__name__} is not")
 
     files = _imports.own_files()

@@ -27,12 +27,17 @@ from rumormill._lint import Refusal
 from rumormill._loader import class_of, load, read, roles_of
 from rumormill._reason import describe
 from rumormill.asyncio import Host, _harness, _imports
-from rumormill.asyncio._classes import NETWORK_ERRORS, PLACES, announce, perform, takes_calls
+from rumormill.asyncio._classes import NETWORK_ERRORS, PLACES, TASK_ADVICE, announce, perform, takes_calls
 from rumormill.asyncio._observer import Observer
 from rumormill.asyncio._outside import EPOCH
 from rumormill.asyncio._tasks import FailedTasks
 
 RETURNED = '"returned"'
+
+RESTART_ADVICE = 'If it relies on being restarted, add to its class: restart_policy = "on-failure"'
+
+# The class of this process's host, once that is known.
+own_class: type[Host] = Host
 
 
 class Reports(list[str]):
@@ -71,7 +76,7 @@ class Process:
         return importlib.import_module(name)
 
     def failed_task(self) -> str | None:
-        return self.failed_tasks.examine()
+        return None if own_class.allow_task_errors else self.failed_tasks.examine()
 
     def run(self, host: Host, observer: Observer) -> None:
         loop = new_loop()
@@ -96,7 +101,7 @@ class Process:
             # The loop passes on these two itself.
             if isinstance(error, (SystemExit, KeyboardInterrupt)):
                 return
-            fail_with(error)
+            end_with(error)
         # The run may end with this step, before the host is idle.
         observer.report()
         if host.must_return:
@@ -132,13 +137,21 @@ def fail_with(error: BaseException) -> None:
     _harness.fail(f"raised an exception:\n{describe(error)}")
 
 
+def end_with(error: BaseException) -> None:
+    """Handles an exception that ends the program."""
+    if own_class.restart_policy == "no":
+        _harness.fail(f"raised an exception:\n{describe(error)}\n{RESTART_ADVICE}")
+    _harness.ask(_harness.NOTE, f"main raised {type(error).__name__}: {error}")
+    sys.exit(1)
+
+
 def judge(message: str, error: BaseException | None) -> None:
     """Handles an exception that the program has not."""
     message = opaque(message.partition("\n")[0].partition("(")[0])
-    if error is None or isinstance(error, (*NETWORK_ERRORS, asyncio.CancelledError)):
+    if error is None or own_class.allow_task_errors or isinstance(error, (*NETWORK_ERRORS, asyncio.CancelledError)):
         _harness.ask(_harness.NOTE, f"{message}: {type(error).__name__}" if error else message)
     elif not sys.is_finalizing():
-        _harness.fail(f"has not handled an exception. {message}\n{describe(error)}")
+        _harness.fail(f"has not handled an exception. {message}\n{describe(error)}\n{TASK_ADVICE}")
 
 
 def judge_record(record: logging.LogRecord) -> bool:
@@ -157,8 +170,11 @@ def new_loop() -> asyncio.AbstractEventLoop:
 
 
 def judge_thread(failure: threading.ExceptHookArgs) -> None:
-    if failure.exc_value and not isinstance(failure.exc_value, SystemExit):
-        fail_with(failure.exc_value)
+    if not failure.exc_value or isinstance(failure.exc_value, SystemExit):
+        return
+    if not own_class.allow_task_errors:
+        _harness.fail(f"raised an exception:\n{describe(failure.exc_value)}\n{TASK_ADVICE}")
+    _harness.ask(_harness.NOTE, f"a thread raised {type(failure.exc_value).__name__}")
 
 
 def start_template(target: str) -> None:
@@ -179,6 +195,7 @@ def start_template(target: str) -> None:
 
 
 def main(target: str) -> None:
+    global own_class
     start_template(target)
     number, neighbors, parameters = _harness.read_json()
     config = MappingProxyType({name: parameter(it) for name, it in parameters.items()})
@@ -191,7 +208,9 @@ def main(target: str) -> None:
         checks = [Check(*it) for it in declared(protocol, roles, Property)]
         has_coverage = any(item.kind != "reachable" for _, item, _ in declared(protocol, roles, Coverage))
         host: Any = kind.__new__(kind)
-        PLACES[id(host)] = process
+        PLACES[id(host)], own_class = process, type(host)
+        if host.restart_policy != "no":
+            _harness.ask(_harness.RESTART, host.restart_policy)
         host.__init__()
         peer.state = host
         announce(process.cx, host, roles)
@@ -201,4 +220,4 @@ def main(target: str) -> None:
     except Refusal as refusal:
         _harness.fail(f"cannot import its program:\n{refusal}")
     except Exception as error:
-        fail_with(error)
+        end_with(error)

@@ -23,7 +23,7 @@ from weakref import WeakSet, WeakValueDictionary, ref
 from rumormill import Context
 from rumormill._reason import describe
 from rumormill.asyncio import _harness
-from rumormill.asyncio._classes import NETWORK_ERRORS, has_failed
+from rumormill.asyncio._classes import NETWORK_ERRORS, TASK_ADVICE, has_failed
 from rumormill.asyncio._imports import is_standard, package_of
 
 GRACE_SECONDS = 30
@@ -173,7 +173,7 @@ class FailedTasks:
         self.failures = failures = {key: remaining.get(key) or self.notice(it) for key, it in failed.items()}
         for future in (failed[key] for key, it in failures.items() if it.is_overdue()):
             what, why = "task" if is_task(future) else "future", describe(future._exception)
-            _harness.fail(f"has a failed {what} that nothing has awaited for {GRACE_SECONDS} s:\n{why}")
+            _harness.fail(f"has a failed {what} that nothing has awaited for {GRACE_SECONDS} s:\n{why}\n{TASK_ADVICE}")
         suspects = [failed[key] for key, it in failures.items() if it.origin not in self.handled_origins]
         if self.holds_run != bool(suspects):
             self.holds_run = bool(suspects)

@@ -46,6 +46,12 @@ fn no_truncation_removal_or_power_cut_loses_an_assertion() {
 }
 
 #[test]
+fn a_program_can_read_its_reports_back() {
+    let body = "always first true; read line <$ANTITHESIS_SDK_LOCAL_OUTPUT; always back test -n \"$line\"; sleep 9";
+    with_script(body, "", BRIEFLY).run("run t.star").expect(0);
+}
+
+#[test]
 fn shrinking_keeps_the_message() {
     let body = "always restarted test ! -e seen; : >seen; sleep 2; always undisturbed false";
     let rest = format!("faults = [at('1900ms', kill('a')), at('1950ms', restart('a'))], {BRIEFLY}");

@@ -1,7 +1,7 @@
 //! A search finds, shrinks, explains and replays a failure, and reports its coverage.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use rumormill_core::coverage::Coverage;
@@ -9,9 +9,9 @@ use rumormill_core::plan::{Fault, FaultKind, Nemesis, Plan};
 use rumormill_core::property::{Monitor, Property};
 use rumormill_core::trace::Event;
 use rumormill_core::{Context, Launch, Never, Outcome, ParameterError, Parameters, PeerId, Protocol, Seat, Topology};
-use rumormill_sim::search::{Counterexample, Finding, Search, Subject};
+use rumormill_sim::search::{Counterexample, Finding, Progress, Search, Subject};
 use rumormill_sim::testing::replay;
-use rumormill_sim::{Checks, Settings, Simulation};
+use rumormill_sim::{Checks, Settings, Simulation, StopRule};
 
 use crate::beacon::Beat;
 
@@ -191,4 +191,15 @@ fn a_branch_that_is_cut_short_still_has_its_history_checked() {
     properties.push(Property::on_trace("history", "it holds", move || monitor.clone()));
     let summary = Search::of(Subject::new(properties), 1..=8, settings).check().unwrap();
     assert!(summary.branches > 50 && ends.load(Ordering::Relaxed) >= summary.seeds + summary.branches, "{summary}");
+}
+
+#[test]
+fn a_violation_is_reported_although_the_search_ends_as_it_appears() {
+    let never = Property::<Ladder<9>>::eventually("never", "it never holds", |_| false);
+    let long =
+        |seed| Settings { stop: StopRule::TimeLimit, time_limit: Duration::from_secs(9999), ..Settings::new(seed, 5) };
+    let cancel = AtomicBool::new(false);
+    let cancel_at_once = |_: Progress<'_>| cancel.store(true, Ordering::Relaxed);
+    let found = found(&Search::of(Subject::new(vec![never]), 1..=1, long).watch(cancel_at_once, &cancel));
+    assert_eq!((&*found.report.violations[0].property, found.is_minimal), ("never", false));
 }

@@ -13,6 +13,7 @@ mod manual;
 mod network;
 mod properties;
 mod races;
+mod supervision;
 
 use std::time::Duration;
 

@@ -72,6 +72,9 @@ export type Fault =
   | { nat: { peers: Peers; kind: string; timeout: Span } }
   | { sessions: { timeout: Span } }
   | { file_system: "default" | "strict" }
+  | { host_format: number }
+  | { first_start: "durable" | "fresh" | "mixed" }
+  | { convergence: Span }
   | { final_reads: { peers: Peers; within: Span } }
   | { shared_start: { until: Span; seeds: number } }
   | { event_limit: { events: number } }

@@ -196,6 +196,10 @@ export function describeFault(fault: Fault, size = Number.POSITIVE_INFINITY): st
     return `links have sessions, with a timeout of ${formatDuration(secondsOf(fault.sessions.timeout))}`;
   if ("file_system" in fault)
     return `power cuts follow the ${fault.file_system} model of file systems`;
+  if ("host_format" in fault) return `hosts follow the rules of format ${fault.host_format}`;
+  if ("first_start" in fault) return `the first start of hosts is ${fault.first_start}`;
+  if ("convergence" in fault)
+    return `updates have ${formatDuration(secondsOf(fault.convergence))} to spread before the final reads`;
   if ("final_reads" in fault)
     return `the final reads begin, and have ${formatDuration(secondsOf(fault.final_reads.within))} to succeed`;
   if ("shared_start" in fault)

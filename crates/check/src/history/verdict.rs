@@ -86,7 +86,8 @@ impl Verdict {
         let text = replace_numbers(&text, "\" (", |id| Some(format!("\" ({}", rename(id)?)));
         let names: Vec<String> = operations.iter().copied().filter_map(name).collect();
         let list = if names.is_empty() { String::new() } else { format!(" (operations {})", names.join(", ")) };
-        Err(Complaint::anomaly(operations.into_iter().filter_map(id_in_trace), format!("{pattern}: {text}{list}")))
+        let cited = operations.into_iter().filter_map(id_in_trace);
+        Err(Complaint::anomaly(&pattern.to_string(), cited, format!("{pattern}: {text}{list}")))
     }
 
     /// Creates a violation whose witness is these operations.

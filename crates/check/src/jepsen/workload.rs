@@ -144,6 +144,7 @@ impl Checker {
             checker: checker.clone(),
             history: History::default(),
             final_reads_from: None,
+            pauses: Vec::new(),
             is_decided: false,
         })
     }
@@ -183,6 +184,8 @@ struct Recorder {
     history: History,
     /// The time at which the plan's final reads have begun.
     final_reads_from: Option<u64>,
+    /// The times since then at which they have paused for convergence.
+    pauses: Vec<u64>,
     is_decided: bool,
 }
 
@@ -252,7 +255,7 @@ impl Analysis {
             );
             let list = Vec::from_iter(calls.iter().map(ToString::to_string)).join(", ");
             let text = format!("{}: {}: {list}", anomaly.name, anomaly.text);
-            return Err(Complaint::anomaly(calls.iter().map(|call| call.id), text));
+            return Err(Complaint::anomaly(&anomaly.name, calls.iter().map(|call| call.id), text));
         }
         let why = self.undecided.as_ref().filter(|_| self.is_over_limit);
         why.map_or(Ok(()), |why| Err(Complaint::Undecided(why.trim_end_matches(RAISE_LIMIT).into())))
@@ -260,12 +263,18 @@ impl Analysis {
 }
 
 impl Recorder {
-    fn of_model(&self) -> Cow<'_, History> {
+    /// Returns the history that ends with the first final reads, and those that end with the reads after later pauses.
+    fn histories(&self) -> impl Iterator<Item = Cow<'_, History>> {
+        let later = self.pauses.iter().skip(1).filter(|_| self.checker.model.is_eventual()).map(|time| Some(*time));
+        [self.final_reads_from].into_iter().chain(later).map(|time| self.of_model(time))
+    }
+
+    fn of_model(&self, final_reads_from: Option<u64>) -> Cow<'_, History> {
         let mut history = Cow::Borrowed(&self.history);
         if self.checker.prefix.is_some() {
             history.to_mut().operations.retain(|it| self.checker.model.functions().contains(&&*it.f));
         }
-        if let Some(time) = self.final_reads_from.filter(|_| self.checker.model.is_eventual()) {
+        if let Some(time) = final_reads_from.filter(|_| self.checker.model.is_eventual()) {
             end_with_converged_reads(&mut history.to_mut().operations, time);
         }
         history
@@ -287,6 +296,9 @@ impl Monitor for Recorder {
         if event.kind == Kind::Fault && event.name == "final_reads" {
             self.final_reads_from = Some(event.time.as_nanos());
         }
+        if event.kind == Kind::Fault && event.name == "convergence" && self.final_reads_from.is_some() {
+            self.pauses.push(event.time.as_nanos());
+        }
         let known = self.history.operations.len();
         // Record an update's argument as its value, and ignore the value in the reply.
         self.history.observe(event, |operation| operation.is_read() || operation.f == "txn")?;
@@ -307,15 +319,18 @@ impl Monitor for Recorder {
                 error.text
             ))
         };
-        let history = self.of_model();
-        let analysis = self.checker.check(&history).map_err(unreadable)?;
-        let verdict = analysis.conclusion(&history, matches!(self.checker.model, Model::Set | Model::SetFull));
-        self.is_decided = analysis.undecided.is_none();
+        let mut is_decided = false;
+        let verdict = self.histories().try_for_each(|history| {
+            let analysis = self.checker.check(&history).map_err(unreadable)?;
+            is_decided |= analysis.undecided.is_none();
+            analysis.conclusion(&history, matches!(self.checker.model, Model::Set | Model::SetFull))
+        });
+        self.is_decided = is_decided;
         verdict
     }
 
     fn evidence(&self) -> Evidence {
-        let history = self.of_model();
+        let history = self.of_model(self.final_reads_from);
         // A seed may leave a part of its workload out.
         if self.checker.prefix.is_some() && history.operations.iter().all(Operation::is_read) {
             return Evidence::seen_if(false);

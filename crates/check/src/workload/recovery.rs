@@ -86,6 +86,7 @@ impl Monitor for Recovery {
             }
             (Kind::Note, COMPLETED | GAVE_UP) => self.refusal = Some(quoted(&event.text)),
             (Kind::Fault, "wait") => {}
+            (Kind::Fault, "convergence") => self.unanswered = None,
             (Kind::Fault, _) if self.is_waiting && call().is_some() => {}
             (Kind::Fault, _) if let Some((call, callee)) = call() => self.called(event.time, call, callee),
             (Kind::Fault | Kind::Crashed | Kind::Restarted, name) => {
@@ -113,7 +114,7 @@ impl Monitor for Recovery {
              {callee} from {first} on, although the clients called until {last}",
             self.call
         );
-        Err(Complaint::anomaly(self.cited, text))
+        Err(Complaint::anomaly("", self.cited, text))
     }
 
     fn evidence(&self) -> Evidence {

@@ -40,7 +40,12 @@ pub enum Complaint {
 #[non_exhaustive]
 pub enum Symptom {
     /// These calls have results that their model forbids.
-    Anomaly(Citations),
+    Anomaly {
+        /// Its name, such as `G-single` or `lost`. It is empty if the check has only one kind.
+        kind: String,
+        /// The calls.
+        cited: Citations,
+    },
     /// A panic or an exception.
     Panic {
         /// Its place in the source.
@@ -52,7 +57,7 @@ pub enum Symptom {
     Exit {
         /// How it has ended.
         status: ExitStatus,
-        /// Where its own output says that it failed. That labels a list of causes, and decides nothing.
+        /// Where its own output says that it failed. That tells two bugs apart, and never decides a verdict.
         reported_at: Option<String>,
     },
     /// An assertion that a whole program has reported is false.
@@ -144,7 +149,7 @@ impl Symptom {
         match source_location(message) {
             Some(location) => Self::Panic { location, cited },
             None if cited.0.is_empty() => Self::Other,
-            None => Self::Anomaly(cited),
+            None => Self::Anomaly { kind: leading_name(message).into(), cited },
         }
     }
 
@@ -152,7 +157,7 @@ impl Symptom {
     #[must_use]
     pub fn cited(&self) -> BTreeSet<u64> {
         match self {
-            Self::Anomaly(cited) | Self::Panic { cited, .. } | Self::Assertion { cited, .. } => cited.0.clone(),
+            Self::Anomaly { cited, .. } | Self::Panic { cited, .. } | Self::Assertion { cited, .. } => cited.0.clone(),
             _ => BTreeSet::new(),
         }
     }
@@ -162,15 +167,30 @@ impl Symptom {
     pub fn is_like(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Panic { location: ours, .. }, Self::Panic { location: theirs, .. }) => ours == theirs,
-            (Self::Exit { status: ours, .. }, Self::Exit { status: theirs, .. }) => ours == theirs,
+            (Self::Exit { .. }, Self::Exit { .. })
+            | (Self::Hang, Self::Hang)
+            | (Self::EventLimit, Self::EventLimit) => self == other,
+            (Self::Anomaly { kind: ours, .. }, Self::Anomaly { kind: theirs, .. }) => ours == theirs,
             (Self::Assertion { name: ours, .. }, Self::Assertion { name: theirs, .. }) => ours == theirs,
             _ => !self.has_identity() && !other.has_identity(),
         }
     }
 
     const fn has_identity(&self) -> bool {
-        matches!(self, Self::Panic { .. } | Self::Exit { .. } | Self::Assertion { .. })
+        match self {
+            Self::Anomaly { kind, .. } => !kind.is_empty(),
+            Self::Other => false,
+            _ => true,
+        }
     }
+}
+
+/// Returns the word before the colon of a text such as `G-single: ..`, which is how checkers name an anomaly.
+fn leading_name(text: &str) -> &str {
+    let is_name = |word: &&str| {
+        word.starts_with(char::is_alphabetic) && word.chars().all(|it| it.is_alphanumeric() || "-_".contains(it))
+    };
+    text.split_once(": ").map(|(word, _)| word).filter(is_name).unwrap_or_default()
 }
 
 impl Complaint {
@@ -179,9 +199,9 @@ impl Complaint {
         Self::Failed(Symptom::Other, text.into())
     }
 
-    /// Returns a violation that the calls with these ids show.
-    pub fn anomaly(cited: impl IntoIterator<Item = u64>, text: String) -> Self {
-        Self::Failed(Symptom::Anomaly(Citations(cited.into_iter().collect())), text)
+    /// Returns a violation of some kind that the calls with these ids show.
+    pub fn anomaly(kind: &str, cited: impl IntoIterator<Item = u64>, text: String) -> Self {
+        Self::Failed(Symptom::Anomaly { kind: kind.into(), cited: Citations(cited.into_iter().collect()) }, text)
     }
 
     /// Returns a [`Refusal::Invalid`].
@@ -193,6 +213,12 @@ impl Complaint {
     #[must_use]
     pub const fn symptom(&self) -> Option<&Symptom> {
         if let Self::Failed(symptom, _) = self { Some(symptom) } else { None }
+    }
+
+    /// Whether a process has exited with an error code, and so without a crash.
+    #[must_use]
+    pub const fn is_error_exit(&self) -> bool {
+        matches!(self, Self::Failed(Symptom::Exit { status: ExitStatus::Code(_), .. }, _))
     }
 
     /// Reads a released form: the error of a user's check or of a lock-step child, or a stored one.
@@ -282,10 +308,14 @@ mod tests {
     }
 
     #[test]
-    fn crashes_are_alike_by_their_status_and_not_by_their_output() {
+    fn failures_are_alike_only_if_their_kinds_agree() {
         let crash =
             |signal, place: &str| Symptom::Exit { status: ExitStatus::Signal(signal), reported_at: Some(place.into()) };
-        assert!(crash(6, "db.c:1").is_like(&crash(6, "db.c:2")));
+        assert!(crash(6, "db.c:1").is_like(&crash(6, "db.c:1")));
+        assert!(!crash(6, "db.c:1").is_like(&crash(6, "db.c:2")));
+        assert!(Symptom::parse("G2: #1 and #2").is_like(&Symptom::parse("G2: #7 and #9")));
+        assert!(!Symptom::parse("G2: #1 and #2").is_like(&Symptom::parse("G-single: #1 and #2")));
+        assert!(Symptom::parse("key 3: #1 is stale").is_like(&Symptom::parse("key 4 is stale")));
         assert!(!crash(6, "db.c:1").is_like(&crash(11, "db.c:1")));
         assert!(!Symptom::Other.is_like(&crash(6, "db.c:1")));
     }

@@ -46,3 +46,6 @@ impl<'a> HostCommand<'a> {
         if let Fault::Request { text, .. } = entry { Self::parse(text) } else { None }
     }
 }
+
+/// The progress target of a host that runs commands of the plan. While it is not met, the run does not complete.
+pub const COMMANDS_ENDED: &str = "commands ended";

@@ -9,13 +9,45 @@ use super::{Fault, FinalReads, Plan, Timed};
 /// How long a server may take to exit after `SIGTERM`, before it is killed. `docker stop` waits as long.
 pub const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The version of today's rules for hosts. A plan without [`Fault::HostFormat`] has version 1, that of release 0.1.3,
+/// if it names a model of the file system. Otherwise it has version 0.
+pub const HOST_FORMAT: u32 = 2;
+
+/// Whether a power cut can lose what hosts have written, without a sync, while they first started.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FirstStart {
+    /// It cannot, as in a cluster that has been in use for a while.
+    Durable,
+    /// It can, until Linux has written it back.
+    Fresh,
+    /// Fresh for the seeds 1, 5, 9 and so on, and durable for all others.
+    Mixed,
+}
+
+impl FirstStart {
+    /// All choices.
+    pub const ALL: &[Self] = &[Self::Durable, Self::Fresh, Self::Mixed];
+
+    /// Returns the name that experiments use.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Durable => "durable",
+            Self::Fresh => "fresh",
+            Self::Mixed => "mixed",
+        }
+    }
+}
+
 /// What a power cut leaves of the changes that a program has not synced.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum FileSystemModel {
     /// What at least one of ext4, xfs and btrfs does. Syncing a file also persists its name and those of its folders,
-    /// and the changes of one folder survive as a prefix.
+    /// and the changes of one folder survive as a prefix. Time makes changes durable too.
     #[default]
     Default,
     /// Only what POSIX promises: `fsync` of a file persists its contents, and `fsync` of a folder its entries.
@@ -64,6 +96,26 @@ pub struct Situation {
     /// At a restart: a bit for each of the first 64 peers that is down after a power cut.
     #[serde(skip)]
     pub powerless: u64,
+    /// See [`HOST_FORMAT`].
+    #[serde(default)]
+    pub host_format: u32,
+    /// At a restart: when its power last failed, in whole seconds since the run's start.
+    #[serde(default)]
+    pub power_cut_second: u64,
+    /// Whether the run's [first start](FirstStart) is durable.
+    #[serde(skip)]
+    pub has_durable_start: bool,
+    /// If so, the monotonic time at which that of this host ended. Only the peer knows it.
+    #[serde(skip)]
+    pub durable_until: Option<u64>,
+}
+
+impl Situation {
+    /// Returns that of a first life in a new run.
+    #[must_use]
+    pub fn of_today(model: FileSystemModel) -> Self {
+        Self { file_system: Some(model), host_format: HOST_FORMAT, ..Self::default() }
+    }
 }
 
 /// What the simulator must know of a test of whole servers.
@@ -101,6 +153,35 @@ impl SharedStart {
 }
 
 impl Plan {
+    /// Returns the version of the rules by which its hosts run: see [`HOST_FORMAT`].
+    #[must_use]
+    pub fn host_format(&self) -> u32 {
+        let declared = |timed: &Timed| if let Fault::HostFormat(it) = timed.fault { Some(it) } else { None };
+        self.faults.iter().find_map(declared).unwrap_or_else(|| self.file_system().is_some().into())
+    }
+
+    fn first_start(&self) -> Option<FirstStart> {
+        self.faults.iter().find_map(|timed| if let Fault::FirstStart(it) = timed.fault { Some(it) } else { None })
+    }
+
+    /// Returns what all hosts of a seed's run know from the beginning.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn situation(&self, seed: u64) -> Situation {
+        let has_durable_start = match self.first_start() {
+            Some(FirstStart::Durable) => true,
+            Some(FirstStart::Mixed) => seed % 4 != 1,
+            Some(FirstStart::Fresh) | None => false,
+        };
+        Situation {
+            file_system: self.file_system(),
+            host_format: self.host_format(),
+            shared_start: self.shared_start(seed),
+            has_durable_start,
+            ..Situation::default()
+        }
+    }
+
     /// Returns the start that a seed's run shares with others, if the plan [declares](Fault::SharedStart) one.
     #[doc(hidden)]
     #[must_use]
@@ -114,12 +195,19 @@ impl Plan {
         })
     }
 
-    /// Adds what a plan for simulated machines has by default: a model of their file systems and, if it has clients,
-    /// final reads with this much time.
+    /// Adds what a plan for simulated machines has by default: today's rules, a model of their file systems and, if it
+    /// has clients, final reads with this much time.
     #[doc(hidden)]
     pub fn add_machine_defaults(&mut self, model: FileSystemModel, recovery_time: Option<Duration>) {
         if self.file_system().is_none() {
             self.faults.push(Timed { at: Duration::ZERO, fault: Fault::FileSystem(model) });
+        }
+        if !self.faults.iter().any(|timed| matches!(timed.fault, Fault::HostFormat(_))) {
+            self.faults.push(Timed { at: Duration::ZERO, fault: Fault::HostFormat(HOST_FORMAT) });
+        }
+        // A power cut that is written out means the time that it names.
+        if self.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_))) {
+            self.mix_first_starts();
         }
         let called = self.faults.iter().find_map(|timed| match &timed.fault {
             Fault::Clients(clients) => Some(clients.peers.clone()),
@@ -128,6 +216,14 @@ impl Plan {
         if let Some((peers, within)) = called.zip(recovery_time).filter(|_| self.final_reads().is_none()) {
             let fault = Fault::FinalReads(FinalReads { peers, ..FinalReads::new(within) });
             self.faults.push(Timed { at: Duration::ZERO, fault });
+        }
+    }
+
+    /// Makes the first start durable for most seeds, unless the plan says otherwise.
+    #[doc(hidden)]
+    pub fn mix_first_starts(&mut self) {
+        if self.first_start().is_none() && self.file_system() == Some(FileSystemModel::Default) {
+            self.faults.push(Timed { at: Duration::ZERO, fault: Fault::FirstStart(FirstStart::Mixed) });
         }
     }
 }

@@ -8,6 +8,11 @@ use super::{Conditions, DiskFate, DiskFault, Fault, Intercept, Latency, Messages
 /// The marker that precedes the request text in a fault's description. Checkers use it to find requests in a trace.
 pub const REQUEST: &str = " asked: ";
 
+/// The names of the entries that a reader of a trace can pass over, since they only set up or prolong the run.
+#[doc(hidden)]
+pub const SCAFFOLDING: [&str; 8] =
+    ["wait", "await_ready", "file_system", "host_format", "first_start", "convergence", "event_limit", "shared_start"];
+
 /// The maximum number of peers that are listed individually.
 const SHOWN: usize = 8;
 
@@ -98,6 +103,9 @@ impl Fault {
             Self::Reseed { .. } => "reseed",
             Self::Kill { .. } => "kill",
             Self::FileSystem(_) => "file_system",
+            Self::HostFormat(_) => "host_format",
+            Self::FirstStart(_) => "first_start",
+            Self::Convergence(_) => "convergence",
             Self::FinalReads(_) => "final_reads",
             Self::EventLimit { .. } => "event_limit",
             Self::SharedStart { .. } => "shared_start",
@@ -197,6 +205,9 @@ impl fmt::Display for Fault {
             Self::Kill { peers } => peers.write_sentence(f, ["are", "is"], " killed"),
             Self::FileSystem(model) => write!(f, "power cuts follow the {} model of file systems", model.name()),
             Self::FinalReads(it) => write!(f, "the final reads begin, and have {} to succeed", span(it.within)),
+            Self::HostFormat(version) => write!(f, "hosts follow the rules of format {version}"),
+            Self::FirstStart(start) => write!(f, "the first start of hosts is {}", start.name()),
+            Self::Convergence(time) => write!(f, "updates have {} to spread before the final reads", span(*time)),
             Self::EventLimit { events } => write!(f, "the run may have {events} events"),
             Self::SharedStart { until, seeds } => write!(f, "{seeds} seeds share the start, until {}", span(*until)),
             Self::AwaitReady { .. } => f.write_str("the plan waits until the hosts are ready"),

@@ -3,7 +3,7 @@
 
 use rumormill_core::Duration;
 use rumormill_core::plan::{
-    Clients, Fault, FaultKind, FileSystemModel, FinalReads, Intercept, Messages, NatKind, Nemesis, Peers,
+    Clients, Fault, FaultKind, FileSystemModel, FinalReads, FirstStart, Intercept, Messages, NatKind, Nemesis, Peers,
     SESSION_TIMEOUT, Timed, Trigger,
 };
 use starlark::environment::GlobalsBuilder;
@@ -204,6 +204,24 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
             );
         };
         fault(Fault::FileSystem(model))
+    }
+
+    /// Names the version of the rules by which hosts run. A saved failure has it.
+    fn host_format(version: u32) -> anyhow::Result<Data> {
+        fault(Fault::HostFormat(version))
+    }
+
+    /// Chooses whether a power cut can lose what hosts have written while they first started.
+    fn first_start(kind: &str) -> anyhow::Result<Data> {
+        let Some(&start) = FirstStart::ALL.iter().find(|known| known.name() == kind) else {
+            anyhow::bail!("unknown first start \"{kind}\"; choose durable, fresh or mixed");
+        };
+        fault(Fault::FirstStart(start))
+    }
+
+    /// Gives updates this time to spread before the final reads.
+    fn convergence(within: &str) -> anyhow::Result<Data> {
+        fault(Fault::Convergence(time(within)?))
     }
 
     /// Makes a run with more events than this violate `no_storm`.

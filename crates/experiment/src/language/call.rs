@@ -29,6 +29,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] modes: Option<Value<'v>>,
         #[starlark(require = named)] seed: Option<Value<'v>>,
         #[starlark(require = named)] explore: Option<Value<'v>>,
+        #[starlark(require = named)] explore_check: Option<Value<'v>>,
         #[starlark(require = named)] allow: Option<Value<'v>>,
         eval: &mut Evaluator<'v, '_, '_>,
     ) -> anyhow::Result<NoneType> {
@@ -41,6 +42,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
         read::allow(allow)?;
         read::strings("modes", modes)?;
         read::strings("check", check)?;
+        read::strings("explore_check", explore_check)?;
         validate(network, read::network)?;
         validate(topology, read::topology)?;
         validate(disk, read::disk)?;
@@ -65,6 +67,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
             ("modes", or_none(modes)),
             ("seed", or_none(seed)),
             ("explore", or_none(explore)),
+            ("explore_check", or_none(explore_check)),
             ("allow", or_none(allow)),
         ]));
         eval.module().set_extra_value(arguments);

@@ -42,6 +42,8 @@ pub(crate) struct Definition {
     pub(crate) parameters: Vec<Parameter>,
     pub(crate) modes: Vec<String>,
     pub(crate) check: Vec<String>,
+    pub(crate) explore_check: Option<Vec<String>>,
+    pub(crate) declares_stop: bool,
     pub(crate) seed: Option<u64>,
     pub(crate) explore: read::Alternatives,
     pub(crate) allow: Vec<rumormill_core::property::Gap>,
@@ -72,7 +74,10 @@ fn read_definition(file: &str, source: &str) -> Result<(Definition, usize), Prob
         let parameters =
             read::parameters(field(&fields, "parameters"), field(&fields, "protocol").unwrap_or_default())?;
         let (protocol, program) = programs::protocol(field(&fields, "protocol").unwrap_or_default())?;
+        let is_given = |name: &str| field(&fields, name).is_some_and(|value| !value.is_none());
         Ok(Definition {
+            explore_check: is_given("explore_check").then(|| list("explore_check")).transpose()?,
+            declares_stop: is_given("stop"),
             seed: read::seed(field(&fields, "seed"))?,
             explore: read::explore(field(&fields, "explore"), &parameters)?,
             allow: read::allow(field(&fields, "allow"))?,
@@ -83,10 +88,7 @@ fn read_definition(file: &str, source: &str) -> Result<(Definition, usize), Prob
             program,
             parameters,
             modes: list("modes")?,
-            check: match field(&fields, "check").filter(|check| !check.is_none()) {
-                Some(_) => list("check")?,
-                None => vec![crate::ALL_PROPERTIES.into()],
-            },
+            check: if is_given("check") { list("check")? } else { vec![crate::ALL_PROPERTIES.into()] },
         })
     })
 }

@@ -117,7 +117,7 @@ impl Contents {
         extent.map_or(start, |pages| pages.end * PAGE_BYTES).min(self.size)
     }
 
-    pub(super) fn write(&mut self, offset: usize, data: &[u8]) {
+    pub(crate) fn write(&mut self, offset: usize, data: &[u8]) {
         let range = offset..offset + data.len();
         for number in pages_of(&range) {
             let part = part_in(number, &range);

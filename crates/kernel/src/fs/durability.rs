@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::contents::pages_of;
 use super::image::{Change, InodeTable};
+use super::write_back::WriteBack;
 use super::{FileTime, Node, power_cut};
 
 /// Beyond this much, the older half of the unsynced changes is written back, as with Linux's `vm.dirty_bytes`.
@@ -23,6 +24,8 @@ pub(super) struct Unsynced {
     pub change: Change,
     pub text: String,
     pub time: FileTime,
+    /// Its monotonic time.
+    pub date: u64,
     /// Whether ext4, xfs and btrfs have committed it with a later `fsync`: see [`Disk::commit`].
     pub is_committed: bool,
     /// The data that must be kept for as long as the change can be lost.
@@ -179,9 +182,16 @@ impl Disk {
         self.take(|it| matches!(it.change, Change::Write(file, ..) if file == node));
     }
 
-    pub fn cut_power(&mut self, model: FileSystemModel, behaviours: Behaviours, seed: u64) -> Vec<String> {
+    pub fn cut_power(
+        &mut self,
+        model: FileSystemModel,
+        behaviours: Behaviours,
+        seed: u64,
+        write_back: Option<WriteBack>,
+    ) -> Vec<String> {
         let unsynced = self.take(|_| true);
         self.has_doomed_data = false;
-        power_cut::apply(&mut self.durable, &unsynced, model, behaviours, seed)
+        let written_back = write_back.map_or_else(|| vec![false; unsynced.len()], |it| it.covered(&unsynced, seed));
+        power_cut::apply(&mut self.durable, &unsynced, &written_back, model, behaviours, seed)
     }
 }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::durability::{Disk, Unsynced};
 use super::image::{Change, InodeTable};
+use super::write_back::WriteBack;
 use super::{Contents, FileSystem, Inode, Node, Owner, volume_of};
 
 /// A checkpoint replaces the journal once that exceeds twice the live data by this much.
@@ -68,6 +69,10 @@ pub(super) enum Event {
     OvertakenSync(Node, usize),
     /// An event of a [volume](super::Volume). Only its description is here, for sites and explanations.
     InVolume,
+    /// A change or a new node, with its monotonic time.
+    Dated(u64, Box<Event>),
+    /// A power cut under the default model, which spares what Linux has written back.
+    LatePowerCut(u64, WriteBack),
 }
 
 impl Event {
@@ -75,10 +80,12 @@ impl Event {
     fn subject(&self) -> Option<Node> {
         match *self {
             Self::Change(ref change, ..) => Some(change.subject()),
+            Self::Dated(_, ref event) => event.subject(),
             Self::Sync(node) => node,
             Self::FailedSync(node) | Self::SyncRange(node, _) | Self::OvertakenSync(node, _) => Some(node),
             Self::Create(node, ..) | Self::CopyUp(node, _) | Self::CopyContents(node, _) => Some(node),
-            Self::StrictPowerCut(_) | Self::PowerCut(_) | Self::Checkpoint(_) | Self::InVolume => None,
+            Self::StrictPowerCut(_) | Self::PowerCut(_) | Self::LatePowerCut(..) => None,
+            Self::Checkpoint(_) | Self::InVolume => None,
         }
     }
 }
@@ -108,13 +115,14 @@ impl FileSystem {
 
     /// Adds an event to the journal, and applies it. Returns what a power cut has lost.
     pub(super) fn record(&mut self, event: Event, text: &str) -> Vec<String> {
+        let is_change = matches!(event, Event::Change(..) | Event::Create(..));
+        let is_awaited = !is_change && !matches!(event, Event::CopyUp(..) | Event::CopyContents(..));
+        let event = if is_change && self.has_write_back() { Event::Dated(self.date, event.into()) } else { event };
         if let Some(replica) = event.subject().and_then(volume_of).and_then(|number| self.volumes.get_mut(&number)) {
             replica.record(event);
             self.append(&Event::InVolume, text, false);
             return Vec::new();
         }
-        let is_awaited =
-            !matches!(event, Event::Change(..) | Event::Create(..) | Event::CopyUp(..) | Event::CopyContents(..));
         self.append(&event, text, is_awaited);
         let losses = self.apply(event);
         if self.journal_bytes > JOURNAL_SLACK_BYTES + 2 * self.current.bytes() {
@@ -190,8 +198,13 @@ impl FileSystem {
                 self.disk.commit(&self.ancestors(file).collect::<Vec<_>>());
             }
             Event::FailedSync(node) => self.disk.fail_sync(node),
-            Event::StrictPowerCut(seed) => return self.lose_unsynced(FileSystemModel::Strict, seed),
-            Event::PowerCut(seed) => return self.lose_unsynced(FileSystemModel::Default, seed),
+            Event::StrictPowerCut(seed) => return self.lose_unsynced(FileSystemModel::Strict, seed, None),
+            Event::PowerCut(seed) => return self.lose_unsynced(FileSystemModel::Default, seed, None),
+            Event::LatePowerCut(seed, times) => return self.lose_unsynced(FileSystemModel::Default, seed, Some(times)),
+            Event::Dated(date, event) => {
+                self.date = date;
+                self.apply(*event);
+            }
             Event::Create(node, inode, naming) => {
                 self.add_inode(node, &inode);
                 if let Some(naming) = naming {
@@ -243,6 +256,7 @@ impl FileSystem {
                 change,
                 text,
                 time: time.into(),
+                date: self.date,
                 is_committed: false,
                 bytes,
                 position: self.position,
@@ -263,8 +277,8 @@ impl FileSystem {
         unlinked.map_or(0, |node| self.inode(*node).contents.chunks().map(|(_, bytes)| bytes.len() as u64).sum())
     }
 
-    fn lose_unsynced(&mut self, model: FileSystemModel, seed: u64) -> Vec<String> {
-        let losses = self.disk.cut_power(model, self.behaviours(), seed);
+    fn lose_unsynced(&mut self, model: FileSystemModel, seed: u64, write_back: Option<WriteBack>) -> Vec<String> {
+        let losses = self.disk.cut_power(model, self.behaviours(), seed, write_back);
         self.current.clone_from(&self.disk.durable);
         losses
     }

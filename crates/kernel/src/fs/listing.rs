@@ -58,6 +58,7 @@ impl FileSystem {
     #[must_use]
     pub fn durable(&self) -> Self {
         let mut files = self.clone();
+        files.situation.power_cut_second = self.date / crate::SECOND;
         files.cut_power(power_cut::harshest_seed());
         files
     }

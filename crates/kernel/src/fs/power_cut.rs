@@ -88,10 +88,11 @@ pub(super) fn harshest_seed() -> u64 {
         .unwrap_or_default()
 }
 
-/// Applies the surviving changes to `image`, and describes the others.
+/// Applies the surviving changes to `image`, and describes the others. Those that are `written_back` always survive.
 pub(super) fn apply(
     image: &mut InodeTable,
     changes: &[Unsynced],
+    written_back: &[bool],
     model: FileSystemModel,
     behaviours: Behaviours,
     seed: u64,
@@ -101,12 +102,16 @@ pub(super) fn apply(
     let prefix = rng.below(changes.len() as u64 + 1) as usize;
     // Whether the change at `index` has reached a sector of a file or, without a sector, the file's length.
     let has_reached = |index: usize, file: u64, sector: Option<usize>| match mode {
+        _ if written_back[index] => true,
         Kept::Nothing => false,
         Kept::Prefix => index < prefix,
         Kept::Metadata => !matches!(changes[index].change, Change::Write(..)),
         Kept::Reordered => (index as u64) < hash(&(seed, file, sector)) % (changes.len() as u64 + 1),
     };
-    let is_drawn = |index| if mode == Kept::Reordered { rng.chance(0.5) } else { has_reached(index, 0, None) };
+    let is_drawn = |index: usize| match mode {
+        Kept::Reordered => rng.chance(0.5) || written_back[index],
+        _ => has_reached(index, 0, None),
+    };
     let entries = surviving_entries(changes, model, is_drawn);
     let (mut lengths, mut losses) = (BTreeMap::new(), Vec::new());
     for (index, Unsynced { change, text, time, is_committed, .. }) in changes.iter().enumerate() {

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use rumormill_core::plan::FileSystemModel;
+use rumormill_core::plan::Situation;
 
 use super::durability::Unsynced;
 use super::image::{Change, InodeTable};
@@ -61,13 +61,14 @@ fn change_of(event: &Event) -> Option<&Change> {
     match event {
         Event::Change(change, ..) => Some(change),
         Event::Create(_, _, naming) => change_of(naming.as_ref()?),
+        Event::Dated(_, event) => change_of(event),
         _ => None,
     }
 }
 
 impl Replica {
-    fn new(volume: &Arc<Volume>, model: Option<FileSystemModel>) -> Self {
-        let mut files = FileSystem::new(&[], Owner::ROOT, model);
+    fn new(volume: &Arc<Volume>, situation: Situation) -> Self {
+        let mut files = FileSystem::new(&[], Owner::ROOT, situation);
         let mut nodes = BTreeMap::new();
         for (index, (path, file, owner)) in volume.files.iter().enumerate() {
             let (node, (parent, name)) = (volume.node(index), split(path));
@@ -105,13 +106,13 @@ impl Replica {
 
 impl FileSystem {
     pub(super) fn add_volume(&mut self, volume: &Arc<Volume>) {
-        self.volumes.entry(volume.number).or_insert_with(|| Replica::new(volume, self.model));
+        self.volumes.entry(volume.number).or_insert_with(|| Replica::new(volume, self.situation));
     }
 
     /// Empties each tmpfs. No process may be left.
     pub(crate) fn reset_tmpfs(&mut self) {
         for replica in self.volumes.values_mut().filter(|replica| !replica.volume.is_shared) {
-            *replica = Replica::new(&replica.volume, self.model);
+            *replica = Replica::new(&replica.volume, self.situation);
         }
     }
 

@@ -1,16 +1,17 @@
 //! Starts a kernel and its first process.
 
-use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use rumormill_core::Rng;
-use rumormill_core::behaviour::{Behaviour, Behaviours};
+use rumormill_core::behaviour::Behaviour;
 use rumormill_core::plan::Ending;
 
 use super::prelude::*;
+use super::process::credentials::Credentials;
 use super::process::{Process, Thread};
 use super::scheduler::{Jitter, Scheduler};
-use super::{Container, Guest, NewThread};
+use super::{Container, Guest, NewThread, Privileges};
 use crate::driver::{Boot, Clocks};
 use crate::fs::{FileSystem, Owner, ROOT, Record};
 use crate::net::{Addresses, Network};
@@ -106,16 +107,15 @@ impl MachineSpec {
     }
 
     fn initial_files(&self, boot: &Boot) -> FileSystem {
-        let model = boot.situation.file_system;
+        let situation = boot.situation;
         if let Some(container) = self.container() {
-            return container.initial_files(model);
+            return container.initial_files(situation);
         }
         let Tenant::Programs { files, copies, .. } = &self.tenant else {
-            return FileSystem::new(&[], self.owner(), model);
+            return FileSystem::new(&[], self.owner(), situation);
         };
-        let tmpfs =
-            Behaviours::of(model).has(Behaviour::SharedMemoryFolder).then(|| ("/run/shm/".into(), String::new()));
-        let mut files = FileSystem::new(&[files, tmpfs.as_slice()].concat(), self.owner(), model);
+        let tmpfs = situation.has(Behaviour::SharedMemoryFolder).then(|| ("/run/shm/".into(), String::new()));
+        let mut files = FileSystem::new(&[files, tmpfs.as_slice()].concat(), self.owner(), situation);
         files.add_initial(copies.iter().map(|copy| (&*copy.path, &*copy.contents)));
         for copy in copies.iter() {
             files.prepare(&copy.path, |inode| inode.attributes.mode = copy.mode);
@@ -162,6 +162,7 @@ impl Kernel {
             processes: Table::default(),
             watched: Default::default(),
             disk_full_until: 0,
+            store_scans: Default::default(),
             first_pid: 0,
             last_id: 0,
             open: Default::default(),
@@ -169,8 +170,9 @@ impl Kernel {
             timers: Table::default(),
             ipc: Default::default(),
             sharing: Default::default(),
-            omissions: BTreeSet::new(),
-            new_omissions: Vec::new(),
+            omissions: Default::default(),
+            privileges: Privileges::default(),
+            reports: None,
             losses,
             exits: Vec::new(),
             refusal: remains.refusal,
@@ -193,6 +195,16 @@ impl Kernel {
             kernel.processes[pid].signals.ignore(libc::SIGPIPE);
         }
         kernel
+    }
+
+    /// Sets the capabilities of the commands that start from now on.
+    pub fn set_privileges(&mut self, privileges: Privileges) {
+        self.privileges = privileges;
+    }
+
+    /// Starts a [name server](crate::net::NAME_SERVER) that knows these addresses and names.
+    pub fn serve_names(&mut self, names: Arc<[(IpAddr, String)]>) {
+        self.network.names = names;
     }
 
     /// Executes a command in the tracer's new process `pid`.
@@ -272,7 +284,12 @@ impl Kernel {
 
     fn add_process(&mut self, pid: Pid, main: NewThread, directory: Node) {
         self.last_id = pid;
-        let process = Process::first(pid, self.machine.owner(), directory, self.clocks.monotonic);
+        let process = Process::first(
+            pid,
+            Credentials::new(self.machine.owner(), self.privileges),
+            directory,
+            self.clocks.monotonic,
+        );
         for place in process.places() {
             self.hold(&place);
         }

@@ -1,6 +1,6 @@
 //! What differs for a host whose lower layer is an image: its first files, and how its commands start.
 
-use rumormill_core::plan::FileSystemModel;
+use rumormill_core::plan::Situation;
 
 use super::prelude::*;
 use super::process::credentials::Credentials;
@@ -23,8 +23,8 @@ pub struct Container {
 }
 
 impl Container {
-    pub(super) fn initial_files(&self, model: Option<FileSystemModel>) -> FileSystem {
-        let mut files = FileSystem::new(&[], Owner::ROOT, model);
+    pub(super) fn initial_files(&self, situation: Situation) -> FileSystem {
+        let mut files = FileSystem::new(&[], Owner::ROOT, situation);
         for path in ["/", "/tmp"] {
             files.merge(path);
         }
@@ -54,7 +54,7 @@ impl Context<'_> {
         self.kernel.hold(&directory);
         let former = std::mem::replace(&mut self.process_mut().directory, directory);
         self.kernel.let_go(&former);
-        let mut credentials = Credentials::new(container.user);
+        let mut credentials = Credentials::new(container.user, self.kernel.privileges);
         credentials.groups.extend(&container.groups);
         self.process_mut().credentials = credentials;
         Ok(())

@@ -14,7 +14,7 @@ use super::prelude::*;
 use super::{Call, Guest, MapRequest};
 pub use futex::FutexKey;
 pub use ipc::Ipc;
-pub use mirror::Mirror;
+pub use mirror::{Mirror, StoreScans};
 
 const PAGE: u64 = PAGE_BYTES as u64;
 

@@ -18,7 +18,7 @@ use super::prelude::*;
 use super::signal::{ProcessSignals, ThreadSignals};
 use super::vfs::Place;
 use super::wait::{State, Unfinished};
-use crate::fs::{Owner, ROOT};
+use crate::fs::ROOT;
 use credentials::Credentials;
 pub use exit::Exit;
 pub use heritage::Heritage;
@@ -82,7 +82,7 @@ pub struct Program {
 impl Process {
     /// Returns the process of a host's command. As if a script had started it, it leads no group and no session, so it
     /// can found either.
-    pub fn first(pid: Pid, owner: Owner, directory: Node, started: u64) -> Self {
+    pub fn first(pid: Pid, credentials: Credentials, directory: Node, started: u64) -> Self {
         Self {
             parent: INIT,
             parent_thread: 0,
@@ -91,7 +91,7 @@ impl Process {
             life: Life::Running,
             report: None,
             exit_signal: libc::SIGCHLD,
-            credentials: Credentials::new(owner),
+            credentials,
             limits: Limits::default(),
             descriptors: Descriptors::default(),
             directory: Place::Node(directory),

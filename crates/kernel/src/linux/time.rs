@@ -55,6 +55,7 @@ impl Kernel {
         self.clocks.monotonic += time;
         self.clocks.realtime += time;
         self.files.now = self.clocks.realtime;
+        self.files.date = self.clocks.monotonic;
     }
 }
 

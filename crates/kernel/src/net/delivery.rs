@@ -103,6 +103,7 @@ impl Network {
         let time = self.now;
         match body {
             Body::Segment(segment) => return self.deliver_segment(from, to, segment),
+            Body::Icmp { data, marks } => self.deliver_icmp(Datagram { data, from, to, marks, time }),
             Body::PortUnreachable => self.report_unreachable(from, to),
             Body::Datagram { data, is_connected } => {
                 self.deliver_datagram(Datagram { data, from, to, marks: Marks::USUAL, time }, is_connected);
@@ -153,10 +154,12 @@ impl Network {
             return None;
         }
         // An accepted socket inherits the listener's options, but not its multicast groups.
+        let mut tuning = Tuning { groups: Default::default(), ..socket.tuning.clone() };
+        tuning.adapt_to_route(self.is_own(from.ip()));
         Some(self.add(Socket {
             local: Some(to),
             remote: Some(from),
-            tuning: Tuning { groups: Default::default(), ..socket.tuning.clone() },
+            tuning,
             owner: Owner::Opening(listener),
             changes: 0,
             kind: Kind::Stream(Connection::new(id, State::SynReceived, self.now, &socket.tuning).into()),

@@ -23,7 +23,11 @@ impl Network {
 
     fn state(&self, id: SocketId, socket: &Socket) -> Option<SocketState> {
         Some(SocketState {
-            protocol: if socket.is_datagram() { "udp" } else { "tcp" },
+            protocol: match (socket.is_udp(), socket.is_datagram()) {
+                (true, _) => "udp",
+                (false, true) => "icmp",
+                (false, false) => "tcp",
+            },
             state: match self.phase(id) {
                 _ if socket.is_datagram() && socket.remote.is_some() => "ESTAB",
                 Phase::Established => "ESTAB",

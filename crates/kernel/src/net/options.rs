@@ -3,10 +3,18 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use super::Icmp;
 use crate::SECOND;
 
-/// The default size of a connection's send buffer, and of its receive buffer.
+/// The first size of a connection's send buffer, and of its receive buffer.
 const STREAM_BUFFER: usize = 128 << 10;
+
+/// Linux sizes a send buffer for its first segments, which on the loopback interface have 64 KiB.
+const LOOPBACK_SEND_BUFFER: usize = 2560 << 10;
+
+/// How far they grow: see `tcp_wmem` and `tcp_rmem` in tcp(7).
+const SEND_BUFFER_MAX: usize = 4 << 20;
+const RECEIVE_BUFFER_MAX: usize = 6 << 20;
 
 /// Linux's `net.core.rmem_default` and `wmem_default`, which apply to all other sockets.
 pub(crate) const DEFAULT_BUFFER: usize = 208 << 10;
@@ -44,6 +52,11 @@ impl Options {
 pub(crate) struct Tuning {
     pub send_buffer: usize,
     pub receive_buffer: usize,
+    /// Whether each grows with a connection's traffic. Setting its size ends that.
+    pub grows_send_buffer: bool,
+    pub grows_receive_buffer: bool,
+    /// Set if it is no socket of TCP or UDP.
+    pub icmp: Option<Icmp>,
     /// The number of bytes from which a connection is readable.
     pub low_water: usize,
     /// Nagle's algorithm (RFC 896), which `TCP_NODELAY` turns off.
@@ -69,6 +82,24 @@ impl Tuning {
     pub(super) fn new(is_stream: bool) -> Self {
         let buffer = if is_stream { STREAM_BUFFER } else { DEFAULT_BUFFER };
         Self { send_buffer: buffer, receive_buffer: buffer, low_water: 1, ..Self::default() }
+    }
+
+    pub(super) fn adapt_to_route(&mut self, is_local: bool) {
+        if is_local && self.grows_send_buffer {
+            self.send_buffer = LOOPBACK_SEND_BUFFER;
+        }
+    }
+
+    /// Linux keeps twice the congestion window with its overhead, and slow start opens that by what is acknowledged.
+    pub(super) fn send_buffer_after(&self, acknowledged: u64) -> usize {
+        let grown = if self.grows_send_buffer { SEND_BUFFER_MAX.min(4 * acknowledged as usize) } else { 0 };
+        self.send_buffer.max(grown)
+    }
+
+    /// Linux's "dynamic right-sizing" follows what the program reads, so the buffer of one that does not stays small.
+    pub(super) fn receive_buffer_after(&self, read: u64) -> usize {
+        let grown = if self.grows_receive_buffer { RECEIVE_BUFFER_MAX.min(2 * read as usize) } else { 0 };
+        self.receive_buffer.max(grown)
     }
 
     pub(super) fn holds_back(&self) -> bool {

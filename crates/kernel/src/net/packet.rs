@@ -11,6 +11,8 @@ use rumormill_core::trace::{TCP_CONTROL, TCP_RETRANSMISSION};
 use rumormill_core::{Bytes, Wire};
 use serde::{Deserialize, Serialize};
 
+use super::icmp::echo_types;
+
 /// The maximum number of bytes shown of a binary payload.
 const SHOWN_MAX: usize = 32;
 
@@ -42,6 +44,11 @@ pub(super) enum Body {
         data: Bytes,
         is_connected: bool,
         group: Option<IpAddr>,
+        marks: Marks,
+    },
+    /// A message of ICMP that a program has sent, or the reply to one.
+    Icmp {
+        data: Bytes,
         marks: Marks,
     },
 }
@@ -97,6 +104,7 @@ impl Wire for Packet {
         let segment = match &self.body {
             Body::Datagram { .. } | Body::MarkedDatagram { .. } => return "UDP datagram",
             Body::PortUnreachable => return "UDP port unreachable",
+            Body::Icmp { .. } => return "ICMP",
             Body::Segment(segment) => segment,
         };
         match segment.flag {
@@ -114,7 +122,7 @@ impl Wire for Packet {
             Body::Segment(Segment { data, .. }) if data.is_empty() => return Some(Payload::Empty),
             Body::Segment(segment) => (&segment.data, contents(segment).to_string()),
             Body::Datagram { data, .. } | Body::MarkedDatagram { data, .. } => (data, format!("{self:?}")),
-            Body::PortUnreachable => return None,
+            Body::PortUnreachable | Body::Icmp { .. } => return None,
         };
         let is_text = http_kind(data).is_some() || readable(data).is_some();
         Some(if is_text { Payload::Text(shown) } else { Payload::Binary(shown) })
@@ -137,6 +145,11 @@ impl Debug for Packet {
                 write!(f, "{} (UDP {from}→{to})", payload(data))
             }
             Body::PortUnreachable => write!(f, "UDP port {from} is unreachable"),
+            Body::Icmp { data, .. } => match (data.first().copied().unwrap_or_default(), echo_types(self.is_v6)) {
+                (kind, [request, _]) if kind == request => f.write_str("echo request"),
+                (kind, [_, reply]) if kind == reply => f.write_str("echo reply"),
+                (kind, _) => write!(f, "ICMP of type {kind}"),
+            },
             Body::Segment(segment) => write!(f, "{} (TCP {from}→{to})", contents(segment)),
         }
     }
@@ -158,6 +171,7 @@ fn contents(Segment { flag, data, .. }: &Segment) -> impl Display {
 /// Shows HTTP/1 as its first line and its body, and anything else as quoted text with escapes.
 fn payload(data: &[u8]) -> impl Display {
     fmt::from_fn(move |f| {
+        let data = &*rumormill_core::secrets::mask_bytes(data);
         let find = |text: &[u8]| data.windows(text.len()).position(|it| it == text);
         let Some(line) = http_kind(data).and(find(b"\r\n")).map(|end| String::from_utf8_lossy(&data[..end])) else {
             return quoted(data, f);

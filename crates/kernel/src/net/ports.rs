@@ -37,7 +37,7 @@ impl Network {
             return Err(EINVAL);
         }
         let requested = address;
-        self.has_served |= address.port() != 0 && self.get(id)?.is_datagram();
+        self.has_served |= address.port() != 0 && self.get(id)?.is_udp();
         self.forget_closed();
         if address.port() == 0 {
             address.set_port(self.free_port().ok_or(EADDRINUSE)?);
@@ -81,7 +81,7 @@ impl Network {
             let is_listener = matches!(other.kind, Kind::Listener { .. });
             let shares_address = socket.options.reuses_address && other.options.reuses_address && !is_listener;
             let shares_port = socket.tuning.reuses_port && other.tuning.reuses_port;
-            other.is_datagram() == socket.is_datagram()
+            (other.is_datagram(), other.is_udp()) == (socket.is_datagram(), socket.is_udp())
                 && (overlaps(socket, other) || overlaps(other, socket))
                 && !(shares_address || shares_port)
         };

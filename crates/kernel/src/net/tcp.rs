@@ -1,6 +1,7 @@
 //! One end of a TCP connection (RFC 9293), with the timeouts and error numbers of Linux and no congestion control.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 
 use libc::{EAGAIN, ECONNREFUSED, ECONNRESET, ENOTCONN, EPIPE, ETIMEDOUT};
 
@@ -116,7 +117,7 @@ impl Connection {
         if self.state == State::Closed || self.fin.is_some() {
             return Err(self.error.take().unwrap_or(EPIPE));
         }
-        let length = data.len().min(tuning.send_buffer.saturating_sub(self.outgoing.len()));
+        let length = data.len().min(self.send_buffer(tuning).saturating_sub(self.outgoing.len()));
         if self.state != State::Established || length == 0 && !data.is_empty() {
             return Err(EAGAIN);
         }
@@ -130,12 +131,12 @@ impl Connection {
             return if self.is_read_shut || self.state == State::Closed { Ok(Vec::new()) } else { Err(EAGAIN) };
         }
         let length = length.min(self.incoming.len());
-        let data = self.incoming.make_contiguous()[..length].to_vec();
+        let data = copy_of(&self.incoming, 0..length);
         if !peeks {
             self.incoming.drain(..length);
         }
         if self.state == State::Established
-            && self.window_end(tuning) - self.advertised >= tuning.receive_buffer as u64 / 2
+            && self.window_end(tuning) - self.advertised >= self.receive_buffer(tuning) as u64 / 2
         {
             self.control.get_or_insert(Flag::Ack);
         }
@@ -222,16 +223,24 @@ impl Connection {
         Readiness {
             readable: read_ended || self.incoming.len() >= tuning.low_water.min(tuning.receive_buffer / 2),
             writable: write_ended
-                || self.state == State::Established && self.outgoing.len() <= tuning.send_buffer / 3 * 2,
+                || self.state == State::Established && self.outgoing.len() <= self.send_buffer(tuning) / 3 * 2,
             read_ended,
             hung_up: read_ended && write_ended,
             has_error: self.error.is_some(),
         }
     }
 
+    fn send_buffer(&self, tuning: &Tuning) -> usize {
+        tuning.send_buffer_after(self.acknowledged)
+    }
+
+    fn receive_buffer(&self, tuning: &Tuning) -> usize {
+        tuning.receive_buffer_after(self.expected - self.incoming.len() as u64)
+    }
+
     /// A window that has been offered never shrinks (RFC 9293, section 3.8.6).
     fn window_end(&self, tuning: &Tuning) -> u64 {
-        self.advertised.max(self.expected + tuning.receive_buffer.saturating_sub(self.incoming.len()) as u64)
+        self.advertised.max(self.expected + self.receive_buffer(tuning).saturating_sub(self.incoming.len()) as u64)
     }
 
     /// Returns whether a segment between this connection's ports belongs to it.
@@ -380,7 +389,7 @@ impl Connection {
                 break;
             }
             let start = (self.sent - self.acknowledged) as usize;
-            let data = self.outgoing.make_contiguous()[start..start + length as usize].into();
+            let data = copy_of(&self.outgoing, start..start + length as usize).into();
             emit(Segment {
                 data,
                 is_retransmission: !is_new,
@@ -410,6 +419,13 @@ impl Connection {
         let (sequence, acknowledged, window_end) = (self.sent, self.expected, self.advertised);
         Segment { sequence, acknowledged, window_end, ..Segment::bare(self.id, flag) }
     }
+}
+
+/// Copies a part of a buffer. Making it contiguous would move megabytes for each segment.
+fn copy_of(buffer: &VecDeque<u8>, Range { start, end }: Range<usize>) -> Vec<u8> {
+    let (front, back) = buffer.as_slices();
+    let split = front.len();
+    [&front[start.min(split)..end.min(split)], &back[start.saturating_sub(split)..end.saturating_sub(split)]].concat()
 }
 
 fn handshake(state: State) -> Option<Flag> {

@@ -8,7 +8,7 @@ use rumormill_core::Bytes;
 
 use super::address::{is_broadcast, is_group};
 use super::packet::{Body, Marks};
-use super::{Kind, Network, Readiness, Socket, SocketId, Wake};
+use super::{Kind, NAME_SERVER, Network, Readiness, Socket, SocketId, Wake};
 use crate::Errno;
 
 const DATAGRAM_MAX: usize = 65_507;
@@ -83,7 +83,10 @@ impl Network {
         if let Some(errno) = mailbox.error.take().or(mailbox.is_write_shut.then_some(EPIPE)) {
             return Err(errno);
         }
-        if self.get(id)?.tuning.holds_back() {
+        if let Some(style) = self.get(id)?.tuning.icmp {
+            self.send_icmp(style, datagram)?;
+            self.loop_back(id);
+        } else if self.get(id)?.tuning.holds_back() {
             self.mailbox(id)?.unfinished = Some(datagram.into());
         } else {
             self.emit_datagram(id, datagram);
@@ -138,7 +141,12 @@ impl Network {
     /// Hands a datagram to its sockets. Only a connected sender learns that there was none.
     pub(super) fn deliver_datagram(&mut self, datagram: Datagram, is_connected: bool) {
         let Datagram { from, to, .. } = datagram;
-        let accepts = |it: &Socket| it.is_datagram() && it.listens_at(to) && it.remote.is_none_or(|peer| peer == from);
+        if to == NAME_SERVER && !self.names.is_empty() {
+            let reply =
+                self.answer_query(&datagram.data).map(|it| Body::Datagram { data: it.into(), is_connected: false });
+            return reply.into_iter().for_each(|reply| self.emit(to, from, reply));
+        }
+        let accepts = |it: &Socket| it.is_udp() && it.listens_at(to) && it.remote.is_none_or(|peer| peer == from);
         if !is_group(to.ip()) {
             match self.choose_receiver(from, accepts) {
                 Some(id) => self.enqueue(id, datagram),
@@ -158,7 +166,7 @@ impl Network {
     }
 
     /// Adds a datagram to a mailbox, or drops it if that is full.
-    fn enqueue(&mut self, id: SocketId, datagram: Datagram) {
+    pub(super) fn enqueue(&mut self, id: SocketId, datagram: Datagram) {
         if let Ok(Socket { kind: Kind::Datagram(mailbox), tuning, .. }) = self.get(id)
             && mailbox.queued_bytes < tuning.receive_buffer
         {
@@ -169,7 +177,7 @@ impl Network {
     }
 
     pub(super) fn report_unreachable(&mut self, from: SocketAddr, to: SocketAddr) {
-        let is_sender = |socket: &Socket| socket.is_datagram() && socket.listens_at(to) && socket.remote == Some(from);
+        let is_sender = |socket: &Socket| socket.is_udp() && socket.listens_at(to) && socket.remote == Some(from);
         if let Some(id) = self.choose_receiver(from, is_sender)
             && let Ok(mailbox) = self.mailbox(id)
         {

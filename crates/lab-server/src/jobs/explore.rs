@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::Job;
 use rumormill_experiment::Values;
-use rumormill_run::{Failure, Order, Search, Size, Step, Workbench};
+use rumormill_run::{Effort, Failure, Order, Search, Size, Step, Workbench};
 
 pub(crate) const SEEDS_MAX: u64 = 10_000;
 
@@ -68,11 +68,15 @@ impl ExploreJob {
     pub(crate) fn run(&self, job: &Job, workbench: &Workbench, order: &Order, dirs: &OutputDirs) -> Result<(), String> {
         let seeds = self.seeds.0..=self.seeds.1;
         let search = Search { seeds, threads: super::threads(), folder: &dirs.experiments, all: true };
-        let found = workbench.explore(order, &search, |step| self.on_step(step), job.cancel());
+        let found = workbench.search(order, &search, Effort::default(), |step| self.on_step(step), job.cancel());
         let found = found.map_err(|problems| problems.to_string())?;
         self.lock().summary = Some(found.summary);
         if let Some(shrink) = &mut self.lock().shrink {
             shrink.is_ended = true;
+        }
+        if let Some((failure, problem)) = found.failure.as_ref().zip(found.unsaved) {
+            let what = failure.violation.as_ref().map_or(failure.outcome.name(), |violation| &violation.text);
+            return Err(format!("Seed {} fails: {what}. It is not saved: {problem}", failure.seed));
         }
         if let Some(failure) = found.failure {
             self.record_failure(job, workbench, &failure, dirs);

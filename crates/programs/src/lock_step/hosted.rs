@@ -17,6 +17,8 @@ use super::remote::{Input, apply};
 use super::{Object, Remote, Timer};
 use crate::{HostState, python};
 
+const RESTART_ADVICE: &str = "\nIf it relies on being restarted, add to its class: restart_policy = \"on-failure\"";
+
 /// The supervisors of a program's hosts.
 pub(super) struct Supervisors(Arc<Deployment>);
 
@@ -133,7 +135,8 @@ impl Process {
                 }
             }
             if let Some(complaint) = self.supervised.complaint() {
-                return Err(complaint);
+                let advice = if complaint.is_error_exit() { RESTART_ADVICE } else { "" };
+                return Err(complaint.reworded(|text| format!("{text}{advice}")));
             }
             if has_ended && !self.is_stopping {
                 cx.done();

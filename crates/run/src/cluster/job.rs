@@ -1,9 +1,11 @@
 //! A search or a sweep, divided into shards.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use rumormill_core::secrets;
 use rumormill_experiment::{Experiment, Problem, Problems, ProgramKind, Values};
 use rumormill_programs::python::{self, Interpreter};
 use serde::{Deserialize, Serialize};
@@ -51,6 +53,9 @@ pub struct Job {
     pub(super) python: Option<Interpreter>,
     #[serde(default, skip_serializing_if = "Images::is_empty")]
     pub(super) images: Images,
+    /// The values of the experiment's secrets, in a job that is shipped with its files.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) secrets: BTreeMap<String, String>,
     values: Values,
     mode: Mode,
     check: Option<Vec<String>>,
@@ -81,6 +86,7 @@ impl Workbench {
             fingerprint: String::new(),
             python: interpreter_of(&experiment),
             images: Images::new(),
+            secrets: BTreeMap::new(),
             values,
             mode,
             check,
@@ -107,6 +113,7 @@ impl Workbench {
             let message = format!("the job is of a different build ({}) than this program ({ours})", job.build);
             return Err(Problem::new(message).next("use one executable for all shards and for the merge").into());
         }
+        job.secrets.iter().for_each(|(reference, value)| secrets::remember(reference, value));
         let text = |path: PathBuf| path.to_string_lossy().into_owned();
         let originals = [Some(job.experiment.clone()), job.file.clone().map(text)].into_iter().flatten();
         let shipped = job.file.as_ref().map(|file| bundle::source_file(file, &job.images));
@@ -125,11 +132,15 @@ impl Workbench {
     pub(super) fn bundle_of(&self, job: &Job, copy: Option<&Path>) -> Result<(Job, Bundle), Problems> {
         let experiment = self.gallery.find(&self.order_of(job, copy, true)?.experiment)?;
         let bundle = Bundle::of(&experiment, &job.all_values(&experiment)).map_err(problem)?;
-        Ok((Job { file: bundle::file_of(&experiment), ..job.clone() }, bundle))
+        Ok((Job { file: bundle::file_of(&experiment), secrets: secrets::remembered(), ..job.clone() }, bundle))
     }
 }
 
 impl Job {
+    pub(super) fn without_secrets(&self) -> Self {
+        Self { secrets: BTreeMap::new(), ..self.clone() }
+    }
+
     /// Splits the job into `shards` shards, some of which may be empty.
     #[must_use]
     pub fn in_shards(self, shards: u32) -> Self {

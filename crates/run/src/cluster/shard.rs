@@ -133,6 +133,7 @@ impl Results {
         // Ignore the experiment's path, which may differ between the machines of a CI matrix.
         let mut job = shard.job;
         job.file.clone_from(&self.job.file);
+        job.secrets.clone_from(&self.job.secrets);
         if let Some((theirs, ours)) = job.python.as_mut().zip(self.job.python.as_ref()) {
             if theirs.version() != ours.version() {
                 let message = format!("this shard ran with {}, and others with {}", theirs.version(), ours.version());
@@ -218,7 +219,7 @@ impl Workbench {
             let search = prepared.search(&search, effort)?.watch(|_| progress(), cancel);
             Payload::Explore(job.seeds_of(number).map(|seeds| Box::new(search.run_part(seeds))).unwrap_or_default())
         };
-        Ok((!cancel.load(Ordering::Relaxed)).then(|| Shard { job: job.clone(), number, payload }))
+        Ok((!cancel.load(Ordering::Relaxed)).then(|| Shard { job: job.without_secrets(), number, payload }))
     }
 
     /// Merges the results of a job. A search's first failure is shrunk locally and saved in `failures`. `copy` is the

@@ -74,7 +74,7 @@ pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str))
             .clone()
     };
     let mut read = |program: &Program, environment: &Environment| {
-        let (arguments, timeout) = (program.arguments.clone().into(), program.timeout.unwrap_or(TIMEOUT));
+        let (arguments, timeout) = (program.arguments_with_secrets()?, program.timeout.unwrap_or(TIMEOUT));
         let mut programs = match program.kind {
             ProgramKind::Servers => Deployment::servers(arguments, &program.folder, timeout, &mut open),
             _ => rumormill_programs::maelstrom::deploy(program.command.clone(), arguments, &program.folder, timeout),
@@ -184,6 +184,7 @@ impl Runnable for Entry {
         plan.add_machine_defaults(FileSystemModel::Default, recovery_time);
         share_start(plan);
         if self.programs.has_readiness() {
+            plan.mix_first_starts();
             await_ready(plan, self.program.host_names().len() as u32);
         }
         await_last_entry(plan);

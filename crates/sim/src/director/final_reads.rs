@@ -46,6 +46,8 @@ pub(super) struct ActiveFinalReads {
     pub(super) declared: Vec<String>,
     /// In a test of servers: the number of its hosts, with those of the clients.
     pub(super) hosts: Option<usize>,
+    /// See [`Fault::Convergence`].
+    pub(super) convergence: Option<Duration>,
     /// What takes the place of the reads in a run of a test template.
     pub(super) closing: Option<Closing>,
     /// Those of `peers` that have declared themselves clients of the service.
@@ -104,6 +106,7 @@ impl ActiveFinalReads {
             declared: Vec::new(),
             hosts: None,
             closing: None,
+            convergence: None,
             clients: BTreeMap::new(),
             plan,
             is_postponed,
@@ -186,6 +189,7 @@ impl ActiveFinalReads {
         }
         let is_met = match goals.front_mut() {
             Some(Goal::Reply(client)) => *client == peer,
+            Some(Goal::Converge(_)) => false,
             Some(Goal::Read { has_succeeded: false, .. }) if self.attempt.refusals >= REFUSALS_MAX => true,
             Some(goal) if is_own && is_success == Some(true) => {
                 let is_met = goal.is_met_by(&note.text);
@@ -230,6 +234,14 @@ impl ActiveFinalReads {
             self.attempt = Attempt::default();
         }
         match goals.front() {
+            Some(&Goal::Converge(pause)) => {
+                goals.pop_front();
+                // The entry tells a checker that the reads after it are final.
+                output.entries.push(Fault::Convergence(pause));
+                self.attempt = Attempt::default();
+                self.unanswered = None;
+                self.due = Some(time + nanos(pause).max(1));
+            }
             Some(goal) if !self.is_time_up(time, goal, run_view) => self.call(time, goal, run_view, &mut output),
             unmet => {
                 output.failure = unmet.and_then(|goal| self.hung_client(time, goal, run_view));
@@ -246,7 +258,14 @@ impl ActiveFinalReads {
         let requests = run_view.requests();
         self.next_id = self.next_id.max(goals::last_id(&requests) + 1);
         let reads_min = self.rounds_to_reach_servers();
-        let mut goals = goals::plan(&requests, &self.declared, reads_min, &self.answers, &mut self.rng, run_view);
+        let mut goals = goals::plan(
+            &requests,
+            &self.declared,
+            (reads_min, self.convergence),
+            &self.answers,
+            &mut self.rng,
+            run_view,
+        );
         goals.extend(self.clients.keys().map(|&client| Goal::Reply(client)));
         goals
     }
@@ -271,7 +290,7 @@ impl ActiveFinalReads {
                 let is_able = || run_view.is_up(peer) && !run_view.has_active_faults(time);
                 self.answers.has_recovered(peer) || !must_recover || !is_able()
             }
-            Goal::Read { .. } | Goal::Other { .. } | Goal::Drain { .. } => false,
+            Goal::Read { .. } | Goal::Other { .. } | Goal::Drain { .. } | Goal::Converge(_) => false,
         }
     }
 
@@ -282,7 +301,7 @@ impl ActiveFinalReads {
             Goal::Read { has_succeeded, .. } | Goal::Other { has_succeeded, .. } => *has_succeeded || self.is_disturbed,
             Goal::Drain { .. } => self.is_disturbed,
             Goal::Server { .. } => true,
-            Goal::Reply(_) => false,
+            Goal::Reply(_) | Goal::Converge(_) => false,
         };
         let is_demanded = || self.plan.is_required && is_expected() && !run_view.has_active_faults(time);
         last - first >= within || time - first >= within / 2 && !is_demanded()

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use rumormill_core::Rng;
 use rumormill_core::facts::ClientCall;
+use rumormill_core::{Duration, Rng};
 use serde_json::{Value, json};
 
 use super::answers::Answers;
@@ -34,6 +34,8 @@ pub(super) enum Goal {
     Drain { dequeue: String, empties_left: u32, elements_left: usize },
     /// This client ends any call in any way.
     Reply(u32),
+    /// This much time passes without a call, in which updates can spread.
+    Converge(Duration),
 }
 
 impl Goal {
@@ -41,7 +43,7 @@ impl Goal {
     pub(super) const fn peer(&self) -> Option<u32> {
         match self {
             Self::Server { peer, .. } | Self::Reply(peer) => Some(*peer),
-            Self::Read { .. } | Self::Other { .. } | Self::Drain { .. } => None,
+            Self::Read { .. } | Self::Other { .. } | Self::Drain { .. } | Self::Converge(_) => None,
         }
     }
 
@@ -94,11 +96,11 @@ pub(super) fn last_id(requests: &[&str]) -> u64 {
 
 /// Plans reads of what the `requests` have touched, one other operation, a success at each server, and the same reads again.
 /// The first reads show a loss before an update can hide it, and the last ones let a checker judge the updates.
-/// Both times the reads repeat until they are `reads_min`.
+/// Both times the reads repeat until they are `reads_min`, and follow a pause for `convergence`.
 pub(super) fn plan(
     requests: &[&str],
     declared: &[String],
-    reads_min: usize,
+    (reads_min, convergence): (usize, Option<Duration>),
     answers: &Answers,
     rng: &mut Rng,
     run_view: &dyn RunView,
@@ -141,6 +143,7 @@ pub(super) fn plan(
     let server = |peer| Goal::Server { peer, read: read_at(peer).map(|(_, text)| text.to_string()) };
     let servers = answers.servers().into_iter().map(server);
     let reads = reads.iter().cycle().take(reads.len().max(reads_min)).cloned();
+    let reads = convergence.map(Goal::Converge).into_iter().chain(reads);
     reads.clone().chain(other).chain(servers).chain(reads).chain(drain).collect()
 }
 

@@ -39,12 +39,10 @@ impl Explainer<'_> {
             Some(Fault::Restart { .. } | Fault::Join { .. } | Fault::Shutdown { .. }) => false,
             // A machine has a step of its own when it is killed.
             Some(Fault::Kill { .. }) => self.settings.plan.file_system().is_none(),
-            Some(Fault::FileSystem(_) | Fault::EventLimit { .. } | Fault::SharedStart { .. }) => false,
+            Some(fault) if fault.is_setting() => false,
             Some(Fault::AwaitReady { .. }) => false,
             Some(Fault::Wait | Fault::DropInFlight | Fault::Link { .. } | Fault::Conditions(_)) => false,
-            Some(Fault::Sessions { .. } | Fault::FaultPoint { .. } | Fault::Strike { .. } | Fault::Reseed { .. }) => {
-                false
-            }
+            Some(Fault::FaultPoint { .. } | Fault::Strike { .. } | Fault::Reseed { .. }) => false,
             Some(Fault::Intercept { action, .. }) => {
                 !matches!(action, Intercept::DropNext | Intercept::DelayNext(_) | Intercept::DuplicateNext(_))
             }

@@ -7,7 +7,7 @@ use crate::evidence::{self, Summary, Witnessed};
 use crate::search::corpus::Corpus;
 use crate::search::part::{Failed, Part};
 use crate::search::{Finding, Findings, Search};
-use crate::{Digest, Settings, shrinker};
+use crate::shrinker;
 
 pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() -> bool) -> Findings {
     let mut parts = parts.into_iter();
@@ -45,14 +45,14 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
         }
     }
     witnessed.assertions.report_to(&mut summary);
-    let finding = failure.and_then(|failure| match failure {
-        Failed::Run(run) => {
-            let community = search.settings_of(run.settings.seed).community;
-            let settings = Settings { threads: 1, community, ..run.settings };
-            shrinker::confirm(search, settings, Digest(run.digest), summary.events, run.branched_at, is_over)
+    let finding = failure.map(|failure| match failure {
+        Failed::Run(mut run) => {
+            run.settings.threads = 1;
+            run.settings.community = search.settings_of(run.settings.seed).community;
+            shrinker::confirm(search, *run, summary.events, is_over)
         }
-        Failed::Nondeterminism { seed, text } => Some(Finding::Nondeterminism { seed, text }),
-        Failed::Invalid { seed, text } | Failed::Stuck { seed, text, .. } => Some(Finding::Invalid { seed, text }),
+        Failed::Nondeterminism { seed, text } => Finding::Nondeterminism { seed, text },
+        Failed::Invalid { seed, text } | Failed::Stuck { seed, text, .. } => Finding::Invalid { seed, text },
     });
     Findings { summary, finding, causes, inconclusive: inconclusive.flatten(), is_cancelled: search.is_cancelled() }
 }

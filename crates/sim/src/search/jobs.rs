@@ -101,6 +101,8 @@ pub(crate) struct JobOutput {
     digest: Option<[u64; 2]>,
     /// The events that branches have spent on running to their end.
     healing_events: u64,
+    /// Whether the time budget has ended a run whose history was already wrong.
+    has_cut_suspect: bool,
     /// Whether the process of a branch has died.
     pub(crate) is_incomplete: bool,
 }
@@ -142,7 +144,7 @@ pub(crate) struct Worker<'a> {
 impl Worker<'_> {
     /// Runs a job. Some seeds that pass run again, and count as passed only if they pass again with the same digest.
     pub(crate) fn run_job(&self, job: &Job) -> JobOutput {
-        let run = |job: &Job| self.run_isolated(job).unwrap_or_else(|| self.run_here(job));
+        let run = |job: &Job| self.run_despite_budget(job);
         let seed = job.seed();
         let mut first = run(job);
         if let Some(control) =
@@ -171,6 +173,21 @@ impl Worker<'_> {
             again.failure = Some(failure);
         }
         again
+    }
+
+    /// Runs a job. If the time budget ends it just as a violation appears, it gets the time that it needs.
+    fn run_despite_budget(&self, job: &Job) -> JobOutput {
+        let output = self.run_isolated(job).unwrap_or_else(|| self.run_here(job));
+        if !output.has_cut_suspect || self.search.is_cancelled() {
+            return output;
+        }
+        Worker { is_over: &|| self.search.is_cancelled(), ..*self }.run_despite_budget(job)
+    }
+
+    /// Notes what an interrupted run had found.
+    fn cut_short(&self, run: &CheckedEngine, output: &mut JobOutput) {
+        let has_violation = run.shards[0].monitor.as_ref().is_some_and(|monitor| monitor.violated_at().is_some());
+        output.has_cut_suspect = has_violation || self.suspect(run, output).is_some();
     }
 
     /// Runs settings without their faults, and returns that run if its final reads get no answer either. The faults are
@@ -258,7 +275,10 @@ impl Worker<'_> {
     fn run_counted(&self, settings: &Settings, output: &mut JobOutput) -> Result<Option<PassedRun>, String> {
         let mut run = self.start(settings)?;
         run.shards[0].activity = Some(Box::default());
-        let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(None) };
+        if advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over).is_none() {
+            self.cut_short(&run, output);
+            return Ok(None);
+        }
         output.totals.events = output.record_end(&self.search.subject, &run).events;
         if output.failure.is_some() {
             return Ok(None);
@@ -274,7 +294,9 @@ impl Worker<'_> {
         let events = run.shards[0].event_limit;
         // The limit is checked by a monitor, which a subject without properties lacks.
         if advance_within(run, until, events.saturating_mul(2), &mut |_| {}, self.is_over).is_none() {
-            if !(self.is_over)() {
+            if (self.is_over)() {
+                self.cut_short(run, output);
+            } else {
                 output.totals.abandoned += 1;
             }
             return None;

@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use super::Subject;
 use super::corpus::Covered;
-use crate::Settings;
+use super::subject::reason;
 use crate::engine::{CheckedEngine, Control};
 use crate::evidence::{Activity, Witnessed};
+use crate::{Report, Settings};
 
 /// The maximum number of seeds that a [`Cause`] lists.
 const SEEDS_MAX: usize = 10;
@@ -89,7 +90,8 @@ pub(crate) struct FailedRun {
     pub(crate) cause: String,
     #[serde(default)]
     pub(crate) location: Option<String>,
-    pub(crate) digest: [u64; 2],
+    pub(crate) report: Report,
+    pub(crate) reason: String,
     pub(crate) branched_at: Option<Duration>,
     #[serde(with = "crate::settings::StoredSettings")]
     pub(crate) settings: Settings,
@@ -112,7 +114,8 @@ impl Failed {
         Self::Run(Box::new(FailedRun {
             cause,
             location: location_of(report.symptom()),
-            digest: report.digest.0,
+            report,
+            reason: reason(run),
             branched_at,
             settings,
         }))

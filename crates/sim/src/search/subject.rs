@@ -302,6 +302,11 @@ impl Subject {
             || named.any(|property| matches!(&property.rule, Rule::Trace(new_monitor) if new_monitor().is_liveness()))
     }
 
+    /// Whether a history's check demands that updates have spread by the final reads.
+    pub(crate) fn is_eventually_consistent(&self) -> bool {
+        self.audit.properties.iter().any(|property| property.name != RECOVERS && self.declares_liveness(property.name))
+    }
+
     pub(crate) fn has_abstract_states(&self) -> bool {
         !self.is_coverage_derived && self.coverage.iter().any(|item| matches!(item.probe, Probe::States(_)))
     }
@@ -388,7 +393,9 @@ impl Subject {
 
     /// Reruns these settings and describes where the runs diverge.
     pub(crate) fn describe_nondeterminism(&self, settings: &Settings) -> String {
-        determinism::describe(&|| {
+        let describe =
+            if settings.plan.file_system().is_some() { determinism::describe_hosts } else { determinism::describe };
+        describe(&|| {
             let mut run = self.start_cold(settings, Purpose::Record).ok()?;
             Some(Box::new(move |until, events| run.advance(until, &mut |event| events.push(event.clone())).is_some()))
         })

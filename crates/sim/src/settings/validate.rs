@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use rumormill_core::plan::{
-    Churn, Clients, Conditions, DiskFault, Fault, Intercept, LOST_COMMITS_MAX, Latency, Network, Peers, Timed,
+    Churn, Clients, Conditions, DiskFault, Fault, HOST_FORMAT, Intercept, LOST_COMMITS_MAX, Latency, Network, Peers,
+    Timed,
 };
 use rumormill_core::{MAX_PEERS, Topology};
 
@@ -38,10 +39,20 @@ impl Settings {
             let (name, is_setting) = (timed.fault.name(), timed.fault.is_setting());
             let is_repeated = || self.plan.faults[..index].iter().any(|earlier| earlier.fault.name() == name);
             let why = match timed.fault {
+                // A script of a run has one for each pause of its final reads.
+                Fault::Convergence(_) if is_repeated() && !timed.at.is_zero() => continue,
                 _ if is_setting && (!timed.at.is_zero() || is_repeated()) => {
                     format!("{name}() applies to the whole run; give it once, at time 0")
                 }
                 Fault::FinalReads(_) if is_repeated() => format!("{name}() follows the last fault; give it once"),
+                Fault::HostFormat(version) if version > HOST_FORMAT => {
+                    format!(
+                        "its hosts have format {version}, and this release reads up to {HOST_FORMAT}; upgrade Rumormill"
+                    )
+                }
+                Fault::Convergence(_) if self.plan.final_reads().is_none() => {
+                    format!("{name}() delays the final reads; add at(\"0s\", final_reads())")
+                }
                 Fault::AwaitReady { .. } if is_repeated() => format!("{name}() is about the first start; give it once"),
                 Fault::AwaitReady { .. } if self.plan.churn.is_some() => {
                     "churn cannot wait until the hosts are ready; use a nemesis instead".into()
@@ -109,6 +120,7 @@ impl Settings {
                 span(&format!("{field}.within"), reads.within)?;
                 self.peers(&format!("{field}.peers"), &reads.peers)
             }
+            Fault::Convergence(time) => span(field, *time),
             Fault::Strike { peers, site, strike } => {
                 strike.check_at(site).or_else(|why| wrong(&why))?;
                 span(&format!("{field}.strike"), strike.length().unwrap_or_default())?;

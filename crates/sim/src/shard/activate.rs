@@ -36,8 +36,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.probe_state(index, cause);
         self.notify_activation(&trigger, false);
         let (number, rng) = (self.first + index as u32, self.rng(time, index));
-        let is_machine_boot = matches!(entry, Entry::Boot) && self.shared.file_system.is_some();
+        let is_machine_boot = matches!(entry, Entry::Boot) && self.shared.situation.file_system.is_some();
         let powerless = if is_machine_boot { self.powerless() } else { 0 };
+        let power_cut_second = if is_machine_boot { self.power_cut_second(index) } else { 0 };
         let cell = &mut self.cells[index];
         let activation = cell.meta.activations;
         cell.meta.activations = activation.wrapping_add(1);
@@ -64,14 +65,16 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 command: &|| crate::faults::command_of(&self.timeline, &self.happened, number),
                 has_read: false.into(),
                 situation: Situation {
-                    file_system: self.shared.file_system,
                     ending,
                     incarnation,
                     powerless,
+                    power_cut_second,
                     shared_start: self
                         .shared
+                        .situation
                         .shared_start
                         .map(|it| SharedStart { until: self.network.start.until, ..it }),
+                    ..self.shared.situation
                 },
                 delays_stop: &self.delays_stop,
             },

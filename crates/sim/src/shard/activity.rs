@@ -126,7 +126,7 @@ pub(crate) fn activity_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>], ha
         let table = if has_calls { &recorder.calls } else { &recorder.begun };
         let mut part = Activity { handlers: recorder.handlers, ..table.activity.clone() };
         part.omitted.clone_from(&recorder.omitted);
-        for scheduled in shard.timeline.iter().filter(|_| shard.shared.file_system.is_some()) {
+        for scheduled in shard.timeline.iter().filter(|_| shard.shared.situation.file_system.is_some()) {
             let Some(command) = HostCommand::of(&scheduled.fault) else { continue };
             let names = names_of(shards);
             for peer in (1..=shard.shared.peers).filter(|peer| scheduled.names(*peer)) {

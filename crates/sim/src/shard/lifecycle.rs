@@ -1,10 +1,10 @@
 //! Starts and restarts of peers, and the three ways to go down: a power cut, a kill and a graceful stop.
 
-use rumormill_core::Rng;
-use rumormill_core::behaviour::{Behaviour, Behaviours};
+use rumormill_core::behaviour::Behaviour;
 use rumormill_core::plan::{DiskFate, DiskFault, Ending, Fault, Peers};
 use rumormill_core::rng::mix;
 use rumormill_core::trace::Kind;
+use rumormill_core::{Duration, Rng};
 
 use super::activate::Trigger;
 use super::announce::BATCH;
@@ -69,6 +69,12 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         cut.fold(0, |bits, (bit, _)| bits | 1 << bit)
     }
 
+    /// See [`Situation::power_cut_second`](rumormill_core::plan::Situation::power_cut_second).
+    #[cold]
+    pub(super) fn power_cut_second(&self, index: usize) -> u64 {
+        self.power_cuts.get(&(index as u64)).map_or(0, |time| Duration::from_nanos(*time).as_secs())
+    }
+
     /// Calls `on_stop`, and returns whether the peer has asked to keep running.
     fn call_on_stop(&mut self, trigger: Trigger<CauseOf<P, F>>, ending: Ending) -> bool {
         self.cells[trigger.index].meta.set_ending(ending);
@@ -105,7 +111,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     pub(super) fn kill(&mut self, trigger: Trigger<CauseOf<P, F>>) {
         let Trigger { time, index, .. } = trigger;
         self.cells[index].meta.set(RESTARTS | WIPES, false);
-        if self.cells[index].meta.is(UP) && Behaviours::of(self.shared.file_system).has(Behaviour::OrderlyStops) {
+        if self.cells[index].meta.is(UP) && self.shared.situation.has(Behaviour::OrderlyStops) {
             self.call_on_stop(trigger, Ending::Kill);
             self.flush_until(time, index, u64::MAX);
         }
@@ -148,6 +154,10 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
 
     fn go_down(&mut self, time: u64, index: usize, ending: Ending, why: &str) {
         self.crash_sessions(time, index, ending == Ending::Kill);
+        let had_power = self.cells[index].meta.is(UP) || self.cells[index].meta.ending() != Ending::PowerCut;
+        if ending == Ending::PowerCut && had_power && self.shared.situation.file_system.is_some() {
+            self.power_cuts.insert(index as u64, time);
+        }
         if !self.cells[index].meta.is(UP) {
             if ending == Ending::PowerCut {
                 self.cells[index].meta.set_ending(ending);

@@ -6,7 +6,7 @@ use std::num::NonZero;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rumormill_kernel::linux::DISK_BYTES;
+use rumormill_kernel::linux::{DISK_BYTES, Privileges};
 use serde::Deserialize;
 
 use super::accounts;
@@ -62,6 +62,8 @@ pub(crate) struct Declared {
     pub may_die: bool,
     pub may_abort: bool,
     pub user: Option<String>,
+    pub capabilities: Vec<String>,
+    pub dropped_capabilities: Vec<String>,
     pub disk_size: Option<String>,
     pub hostname: Option<String>,
     pub aliases: Vec<String>,
@@ -259,6 +261,16 @@ impl Declared {
         } else {
             Err(format!("the user {user:?} of {} is no name; {advice}", self.name))
         }
+    }
+
+    /// Docker gives added capabilities only to a container's root.
+    pub fn privileges(&self) -> Result<Privileges, String> {
+        Privileges::new(&self.capabilities, &self.dropped_capabilities, self.image.is_none()).map_err(|name| {
+            format!(
+                "{} names the capability {name:?}; write one of capabilities(7), such as NET_ADMIN, or ALL",
+                self.name
+            )
+        })
     }
 
     pub fn disk_bytes(&self) -> Result<u64, String> {

@@ -1,6 +1,10 @@
 //! The files of `/etc` that say who and where a host is. They hide the real ones, so that a run does not depend on the machine.
 
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
+
 use rumormill_core::coverage::hash;
+use rumormill_kernel::net::NAME_SERVER;
 
 use super::accounts;
 
@@ -24,14 +28,20 @@ fn in_etc<const N: usize>(files: [(&str, String); N]) -> Vec<(String, String)> {
 }
 
 /// Returns the files by which the host `own` resolves names. Each address comes with its names, separated by spaces.
-pub fn names(all: &[(std::net::IpAddr, String)], own: &str) -> Vec<(String, String)> {
+pub fn names(all: &[(IpAddr, String)], own: &str) -> Vec<(String, String)> {
     let lines: String = all.iter().map(|(address, names)| format!("{address} {names}\n")).collect();
     in_etc([
         ("hosts", format!("127.0.0.1 localhost\n{lines}")),
         ("hostname", format!("{own}\n")),
         ("nsswitch.conf", "hosts: files\n".into()),
-        ("resolv.conf", String::new()),
+        ("resolv.conf", format!("nameserver {}\noptions ndots:0\n", NAME_SERVER.ip())),
     ])
+}
+
+/// Returns the same for the name server, with one name for each entry.
+pub fn records(all: &[(IpAddr, String)]) -> Arc<[(IpAddr, String)]> {
+    let records = all.iter().flat_map(|(address, names)| names.split(' ').map(|name| (*address, name.into())));
+    records.chain([(Ipv4Addr::LOCALHOST.into(), "localhost".into())]).collect()
 }
 
 /// Returns the accounts, the time zone and the identity of a host whose command runs as `user`.

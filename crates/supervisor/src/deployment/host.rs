@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use rumormill_core::Parameters;
 use rumormill_core::behaviour::{Behaviour, Behaviours};
-use rumormill_kernel::linux::{HOME, MachineSpec, Tenant};
+use rumormill_kernel::linux::{HOME, MachineSpec, Privileges, Tenant};
 use rumormill_kernel::net::Addresses;
 
 use super::container::Container;
@@ -54,6 +54,9 @@ pub(crate) struct HostSpec {
     pub name: String,
     pub hostname: String,
     pub addresses: Addresses,
+    /// What its name server knows.
+    pub names: Arc<[(IpAddr, String)]>,
+    pub privileges: Privileges,
     pub root: Arc<Root>,
     pub container: Option<Arc<Container>>,
     pub command: Vec<String>,
@@ -143,7 +146,8 @@ impl Deployment {
             Placeholders::new(names, &self.addresses, index, &self.folder, parameters)
         };
         let hostname = declared.hostname.as_ref().unwrap_or(name);
-        let files = self.files(declared, etc::names(&self.names_known_to(declared, names), hostname), &placeholders)?;
+        let known = self.names_known_to(declared, names);
+        let files = self.files(declared, etc::names(&known, hostname), &placeholders)?;
         let checks = declared.client.then(|| (format!("{PYTHON_FOLDER}/rumormill/checks.py"), PYTHON_CHECKS.into()));
         let (root, files, system_files) = match &declared.container {
             Some(container) => {
@@ -167,6 +171,8 @@ impl Deployment {
             name: name.clone(),
             hostname: hostname.clone(),
             addresses: self.addresses.clone(),
+            names: etc::records(&known),
+            privileges: declared.privileges()?,
             root,
             container: declared.container.clone(),
             command: Vec::new(),

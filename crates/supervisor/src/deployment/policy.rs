@@ -39,6 +39,8 @@ pub(crate) struct Fate {
     pub has_failed: bool,
     /// Whether no process is left.
     pub has_ended: bool,
+    /// The policy that hosted code has asked for.
+    pub restart: Option<Restart>,
 }
 
 impl Policy {
@@ -57,7 +59,8 @@ impl Policy {
 
     /// Returns whether a host without processes starts its command again.
     pub fn restarts(self, fate: Fate) -> bool {
-        let is_policy = self.restart == Restart::Always || self.restart == Restart::OnFailure && fate.has_failed;
+        let restart = fate.restart.unwrap_or(self.restart);
+        let is_policy = restart == Restart::Always || restart == Restart::OnFailure && fate.has_failed;
         !fate.is_stopping && (is_policy || fate.is_signalled)
     }
 }

@@ -163,11 +163,15 @@ pub(crate) struct Outcome {
     /// Whether it listens at the port of `ready` or, as a client without `ready`, waits for a call.
     pub is_listening: bool,
     pub ended_jobs: Vec<(Job, JobEnd)>,
+    /// The monotonic time to which its work has moved its clocks.
+    pub ended_at: u64,
     /// Whether it will go on working without any input.
     pub is_busy: bool,
     /// Whether [`Cause::End`] could find anything, and what it has found.
     pub may_leave_remains: bool,
     pub remains: Remains,
+    /// If a process has ended: the answers shortly before that Linux might not have given.
+    pub recent_omissions: Vec<String>,
     /// How the program has failed.
     pub failure: Option<Breakdown>,
 }

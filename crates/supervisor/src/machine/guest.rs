@@ -16,6 +16,7 @@ use super::function_sites::FunctionSites;
 use super::harness::Harness;
 use crate::inquiry::Output;
 use crate::peer::inspect::Watch;
+use crate::reuse::divergence::Mark;
 use crate::reuse::tape::Processes;
 use crate::tracer::Time;
 
@@ -23,11 +24,16 @@ use crate::tracer::Time;
 const LINE_BYTES_MAX: usize = 16 << 20;
 const OUTPUT_BYTES_MAX: usize = 1 << 30;
 
+/// The most steps of one activation among which a divergence is located.
+const MARKS_MAX: usize = 1 << 18;
+
 #[derive(Clone, Default)]
 pub(crate) struct Program {
     pub time: Time,
     /// A hash of all that it has done.
     pub calls: u64,
+    /// Those of the current activation.
+    pub marks: Vec<Mark>,
     /// The threads that have stopped at a call which lists a directory.
     listing: Vec<Tid>,
     /// The incomplete last line of each stream.
@@ -98,7 +104,7 @@ impl Running<'_> {
                 format!("a process that could not be traced, or that this machine has killed ({})", errno.desc());
             (Step::Stopped(Stop::Unsupported(what)), 0)
         });
-        let Program { time, calls, listing, .. } = &mut *self.program;
+        let Program { time, calls, listing, marks, .. } = &mut *self.program;
         // Python lists the experiment's folder, which has more files when a saved failure is run. The digest ignores that.
         let has_listed = listing.extract_if(.., |lister| *lister == thread).count() > 0;
         let call = if let Step::Call(call) = step { Some(call) } else { None };
@@ -110,6 +116,7 @@ impl Running<'_> {
             place,
             time.page.monotonic,
         ));
+        marks.extend((marks.len() < MARKS_MAX).then(|| Mark::new(&step, *calls)));
         listing.extend(call.is_some_and(|call| call.0 == libc::SYS_getdents64).then_some(thread));
         tracing::trace!("{thread} {completion:?}, then {}", describe(&step, place));
         step

@@ -7,9 +7,10 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use nix::libc;
-use rumormill_kernel::linux::{Call, Completion, Guest, Pid, Step, Stop, Tid};
+use rumormill_kernel::linux::{Call, Completion, Guest, Pid, REPORT_STREAM, Step, Stop, Tid};
 
 use super::guest::Running;
+use crate::deployment::policy::Restart;
 use crate::roles::hosted::Code;
 
 /// The stream of a program's lines that are [reports](Request::Report).
@@ -45,12 +46,25 @@ pub enum Request {
     Order,
     /// The same, but returns 0 when other threads have run, and all of them wait again.
     OrderOrIdle,
+    /// Writes the restart policy of the program that has just started: `on-failure` or `always`.
+    Restart,
+    /// Writes a report in the form of Antithesis's SDKs.
+    Assertion,
 }
 
 impl Request {
     fn of(Call(number, [descriptor, ..]): Call) -> Option<Self> {
         let all: &[Self] = match number {
-            libc::SYS_write => &[Self::Report, Self::Note, Self::FaultPoint, Self::Fail, Self::Refuse, Self::Prepared],
+            libc::SYS_write => &[
+                Self::Report,
+                Self::Note,
+                Self::FaultPoint,
+                Self::Fail,
+                Self::Refuse,
+                Self::Prepared,
+                Self::Restart,
+                Self::Assertion,
+            ],
             libc::SYS_read => &[Self::Order, Self::OrderOrIdle],
             _ => &[],
         };
@@ -64,6 +78,9 @@ pub(crate) struct Harness {
     pub code: Arc<Code>,
     pub role: Role,
     pub orders: VecDeque<u8>,
+    /// What each start of the program reads first.
+    first_orders: Vec<u8>,
+    pub restart: Option<Restart>,
     /// The thread that waits for an order, with its call.
     reader: Option<(Tid, Call)>,
     /// Whether another thread has run since the reader last learned that all of them wait, and whether they do.
@@ -89,12 +106,22 @@ impl Harness {
             code,
             role,
             orders: Default::default(),
+            first_orders: Vec::new(),
+            restart: None,
             reader: Default::default(),
             has_worked: false,
             is_idle: false,
             spinning: Default::default(),
             interrupted: Default::default(),
         }
+    }
+
+    /// Prepares for a start of the program. The orders that the first one finds are given to each later one.
+    pub fn begin(&mut self) {
+        let first_orders =
+            if self.first_orders.is_empty() { self.orders.clone().into() } else { self.first_orders.clone() };
+        *self =
+            Self { orders: first_orders.clone().into(), first_orders, ..Self::new(Arc::clone(&self.code), self.role) };
     }
 
     pub fn add_order(&mut self, line: &str) {
@@ -186,6 +213,16 @@ impl Running<'_> {
             Request::FaultPoint => {
                 let name = self.text(process, address, length)?;
                 Ok(self.fault_point(&name).into())
+            }
+            Request::Assertion => {
+                let report = self.text(process, address, length)?;
+                self.program.add_line(REPORT_STREAM, report);
+                Ok(length.cast_signed())
+            }
+            Request::Restart => {
+                let policy = serde_json::from_value(self.text(process, address, length)?.into());
+                harness.restart = Some(policy.map_err(|_| unsupported("an unknown restart policy".into()))?);
+                Ok(length.cast_signed())
             }
             Request::Fail => Err(failed(self.text(process, address, length)?)),
             Request::Refuse => Err(unsupported(self.text(process, address, length)?)),

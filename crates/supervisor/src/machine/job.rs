@@ -60,7 +60,8 @@ impl fmt::Display for JobEnd {
 impl fmt::Display for Job {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let program = self.command.iter().take(1).filter_map(|path| path.rsplit('/').next());
-        let words: Vec<_> = program.chain(self.command.iter().skip(1).map(String::as_str)).map(shell_word).collect();
+        let words = program.chain(self.command.iter().skip(1).map(String::as_str));
+        let words = Vec::from_iter(words.map(|word| shell_word(&rumormill_core::secrets::mask(word))));
         write!(f, "`{}`", excerpt(&words.join(" ")))
     }
 }

@@ -34,7 +34,7 @@ pub(crate) struct Template {
 impl Template {
     /// Returns why there is none if the program fails, or cannot be copied. Each life then makes the whole start itself.
     pub fn new(host: &HostSpec, code: &Arc<Code>, tools: Rc<Tools>) -> Result<Self, String> {
-        let situation = Situation { file_system: Some(FileSystemModel::Default), ..Situation::default() };
+        let situation = Situation::of_today(FileSystemModel::Default);
         let boot = Boot { journal: Vec::new(), situation, power_cut_seed: 0, rng: Rng::new(0) };
         let mut kernel = Kernel::boot(host.machine(situation.behaviours()), boot, Remains::default());
         kernel.take_effects();

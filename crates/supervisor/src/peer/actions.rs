@@ -2,7 +2,7 @@
 
 use rumormill_core::Context;
 use rumormill_core::assertions::{ANY_CHECK, Standing};
-use rumormill_core::facts::{ExitStatus, OnFailure};
+use rumormill_core::facts::{COMMANDS_ENDED, ExitStatus, OnFailure};
 use rumormill_core::plan::{Fault, Peers, Timed};
 use rumormill_core::trace::COMMAND_SUCCEEDED;
 
@@ -10,9 +10,6 @@ use super::{Cause, Config, Input, Supervised};
 use crate::machine::activation::Breakdown;
 use crate::machine::job::{Action, Job, JobEnd, Purpose};
 use crate::roles::self_tested::commands::running_tests;
-
-/// While this target is not met, the run does not complete.
-const TARGET: &str = "commands ended";
 
 #[derive(Default)]
 pub(super) struct Commands {
@@ -63,7 +60,7 @@ impl Supervised {
             Action::Signal(signal) => Cause::Signal(signal),
             Action::Run(job) => {
                 self.commands.started += 1;
-                cx.progress(TARGET, self.commands.ended, self.commands.started);
+                cx.progress(COMMANDS_ENDED, self.commands.ended, self.commands.started);
                 Cause::Job(Job { command: self.resolve(cx.config, &job.command), ..job })
             }
         };
@@ -79,7 +76,7 @@ impl Supervised {
         request: u64,
     ) {
         self.commands.ended += 1;
-        cx.progress(TARGET, self.commands.ended, self.commands.started);
+        cx.progress(COMMANDS_ENDED, self.commands.ended, self.commands.started);
         cx.note(format_args!("{job} {end}"));
         let what = format!("ran {job}, which {end}");
         if on_failure == OnFailure::Violation && cx.config.deployment.own_tests.needs_checks {

@@ -119,7 +119,7 @@ impl Supervised {
             }
             (true, true) => {
                 let how = if assertion.is_unreachable() { "it was reached" } else { "its condition is false" };
-                let details = assertion.details.to_string();
+                let details = rumormill_core::secrets::mask(&assertion.details.to_string()).into_owned();
                 let details = match &details[..details.floor_char_boundary(DETAILS_BYTES_MAX)] {
                     "null" | "{}" => "",
                     details => details,

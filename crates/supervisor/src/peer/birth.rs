@@ -61,6 +61,10 @@ impl Supervised {
         if self.spec(cx.config).container.is_none() {
             boot.situation.powerless = 0;
         }
+        // A first life must not depend on it, since seeds share that.
+        if std::mem::take(&mut boot.situation.has_durable_start) && boot.situation.incarnation > 0 {
+            boot.situation.durable_until = Some(lock(&cx.config.first_starts)[self.number as usize - 1]);
+        }
         let mut own_seed = None;
         // Its end may be unknown yet, and must not keep runs from sharing their outcomes.
         if let Some(start) = boot.situation.shared_start.take() {

@@ -21,6 +21,8 @@ pub struct Config {
     pub(crate) lives: Arc<Mutex<Lives>>,
     /// How far each host has come.
     pub(super) progress: Mutex<Vec<Progress>>,
+    /// The monotonic time up to which each host's first start has come.
+    pub(super) first_starts: Mutex<Vec<u64>>,
     pub(crate) volumes: Mutex<crate::roles::container::VolumeLog>,
     pub(crate) tests: Mutex<crate::roles::self_tested::commands::RunningTests>,
     /// The host that is being debugged.
@@ -40,6 +42,7 @@ impl Config {
         let lives = Arc::new(Mutex::new(Lives::new(Arc::clone(&deployment))));
         let progress = Mutex::new(vec![Progress::Ready; hosts.len()]);
         Self {
+            first_starts: Mutex::new(vec![0; hosts.len()]),
             hazards: deployment.hazards,
             deployment,
             hosts,

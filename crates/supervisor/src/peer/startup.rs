@@ -227,6 +227,19 @@ impl Supervised {
         };
     }
 
+    /// Whether an activation that begins now is part of the host's [first start](rumormill_core::plan::FirstStart).
+    /// That lasts until all hosts are ready, and its own command has come to rest.
+    pub(super) fn is_in_first_start(&self, cx: &Context<'_, Self>) -> bool {
+        let is_any_unready = || lock(&cx.config.progress).iter().any(|progress| *progress < Progress::Ready);
+        cx.situation().incarnation == 0 && (!self.has_rested || is_any_unready())
+    }
+
+    pub(super) fn extend_first_start(&mut self, cx: &Context<'_, Self>, outcome: &Outcome) {
+        lock(&cx.config.first_starts)[self.number as usize - 1] = outcome.ended_at;
+        let never_rests = cx.monotonic() - self.started_at >= Duration::from_nanos(BUSY_TIME_MAX);
+        self.has_rested |= self.startup.has_started_command() && (!outcome.is_busy || never_rests);
+    }
+
     /// Whether it has yet to start its command, or to show that it is ready for the first time.
     pub(super) fn is_unready(&self, config: &Config) -> bool {
         let lacks_sign = self.spec(config).ready.is_some() && !self.startup.has_shown;

@@ -33,17 +33,30 @@ const ALARMS: [&[&str]; 2] = [
 ];
 
 #[derive(Default)]
-pub(crate) struct Tail(VecDeque<String>);
+pub(crate) struct Tail {
+    lines: VecDeque<String>,
+    /// The latest answers that Linux might not have given.
+    pub omissions: Vec<String>,
+}
 
 impl Tail {
     pub fn push(&mut self, line: &str) {
-        self.0.drain(..self.0.len().saturating_sub(KEPT_MAX - 1));
-        self.0.push_back(line.chars().take(CHARS_MAX).collect());
+        self.lines.drain(..self.lines.len().saturating_sub(KEPT_MAX - 1));
+        self.lines.push_back(line.chars().take(CHARS_MAX).collect());
     }
 
     /// Returns a continuation of the sentence that says how the host has failed.
     pub fn describe(&self) -> String {
-        let lines = Vec::from_iter(self.0.iter().map(|line| plain(line)));
+        match self.omissions.join(", and before that ") {
+            none if none.is_empty() => self.quote(),
+            some => {
+                format!("{}\n    (Just before, the simulated Linux {some}. A real one might not have.)", self.quote())
+            }
+        }
+    }
+
+    fn quote(&self) -> String {
+        let lines = Vec::from_iter(self.lines.iter().map(|line| terminal(line.trim_end_matches('\r')).to_string()));
         let shown = select(&lines);
         let Some(&first) = shown.first() else { return String::new() };
         let has_gaps = first + shown.len() < lines.len();
@@ -102,26 +115,13 @@ fn is_frame(line: &str) -> bool {
         || line.contains("[0x")
 }
 
-/// Removes a line's colours, and escapes its other control characters.
-fn plain(line: &str) -> String {
-    let mut pieces = line.trim_end_matches('\r').split("\x1b[");
-    let mut text = pieces.next().unwrap_or_default().to_string();
-    for piece in pieces {
-        match piece.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == ';').strip_prefix('m') {
-            Some(rest) => text += rest,
-            None => text.extend(["\x1b[", piece]),
-        }
-    }
-    terminal(&text).to_string()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn describe(output: &str) -> String {
         let mut tail = Tail::default();
-        output.lines().for_each(|line| tail.push(line));
+        output.lines().for_each(|line| tail.push(&rumormill_core::escape::without_colours(line)));
         tail.describe().replace("\n    ", "|")
     }
 

@@ -2,7 +2,9 @@
 
 use rumormill_core::Context;
 use rumormill_core::behaviour::Behaviour;
+use rumormill_core::escape::without_colours;
 use rumormill_core::plan::{SiteSet, Strike};
+use rumormill_core::secrets::mask;
 use rumormill_kernel::driver::{Clocks, Input};
 use rumormill_kernel::linux::REPORT_STREAM;
 
@@ -48,10 +50,15 @@ impl Supervised {
             let is_shared = self.starting.is_some() && cx.situation().incarnation == 0;
             let watched = if is_shared { SiteSet::default() } else { cx.watched_sites() };
             let updates = self.roles.iter().find_map(|role| role.missed_updates(config)).unwrap_or_default();
+            let is_in_first_start = self.is_in_first_start(cx);
             let outcome = self.outcome_of(cx, Activation { clocks, cause, watched, is_shared, updates });
+            if is_in_first_start {
+                self.extend_first_start(cx, &outcome);
+            }
             self.tell_roles(|role, host| role.on_outcome(host, cx, &outcome.lines, &outcome.updates));
             self.watch_startup(cx, &outcome);
 
+            self.tail.omissions.clone_from(&outcome.recent_omissions);
             let Outcome { mut effects, lines, calls, fate, accepted, failure, is_busy, ended_jobs, .. } = outcome;
             if let Some(starting) = &mut self.starting {
                 starting.is_busy = is_busy;
@@ -97,6 +104,8 @@ impl Supervised {
         let mut log = Log::default();
         for (stream, line) in lines {
             if self.read_line(cx, stream, &line) {
+                let plain = without_colours(&line);
+                let line = mask(&plain);
                 log.add(cx, &line);
                 self.tail.push(&line);
             }

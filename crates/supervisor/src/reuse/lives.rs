@@ -26,8 +26,6 @@ pub(crate) struct Lives {
     deployment: Arc<Deployment>,
     /// Whether the run reuses nothing. It is still compared with earlier ones.
     pub is_cold: bool,
-    /// Of all hosts. It measures the cost of the run, whatever is cached.
-    pub activations: u64,
 }
 
 #[derive(Default)]
@@ -51,7 +49,7 @@ struct Life {
 
 impl Lives {
     pub fn new(deployment: Arc<Deployment>) -> Self {
-        Self { hosts: BTreeMap::new(), is_cold: true, activations: 0, deployment }
+        Self { hosts: BTreeMap::new(), is_cold: true, deployment }
     }
 
     /// Returns the id of a host's next command.
@@ -86,7 +84,6 @@ impl Lives {
         activation: Activation,
         simulator: &dyn Fn(&Question) -> Answer,
     ) -> Result<Outcome, Refusal> {
-        self.activations += 1;
         let state = self.hosts.entry(host).or_default();
         let Some(life) = state.life.as_mut().filter(|life| !life.has_failed) else { return Ok(Outcome::default()) };
         let mut task = Task { before: life.key, key: life.key.then(&activation), activation, answers: Vec::new() };

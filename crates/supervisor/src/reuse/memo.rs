@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
 use super::cache::{Cache, Key};
+use super::divergence::{self, Mark};
 use crate::lock;
 use crate::machine::activation::{Outcome, Question};
 use crate::tracer::Listings;
@@ -42,8 +43,8 @@ impl Entries {
 pub(crate) enum Entry {
     /// It asks this. The answer is its next input.
     Asks(Question),
-    /// It ends the activation, with this hash of its calls. A cold run leaves no more than that.
-    Ends { calls: u64, outcome: Option<Arc<Outcome>> },
+    /// It ends the activation, with this hash of its calls, and a mark of each. A cold run leaves no more than that.
+    Ends { calls: u64, marks: Arc<[Mark]>, outcome: Option<Arc<Outcome>> },
 }
 
 impl Memo {
@@ -66,23 +67,25 @@ impl Memo {
         lock(&self.entries).get(key).cloned()
     }
 
-    /// Adds what a host has done, and returns whether that agrees with earlier runs.
-    #[must_use]
-    pub fn add(&self, key: Key, entry: Entry, is_shared: bool) -> bool {
-        let bytes = if let Entry::Ends { outcome: Some(outcome), .. } = &entry { outcome.bytes() } else { 0 };
+    /// Adds what a host has done, or says how that differs from an earlier run.
+    pub fn add(&self, key: Key, entry: Entry, is_shared: bool) -> Result<(), String> {
+        let bytes = match &entry {
+            Entry::Ends { marks, outcome, .. } => size_of_val(&**marks) + outcome.as_ref().map_or(0, |it| it.bytes()),
+            Entry::Asks(_) => 0,
+        };
         let mut entries = lock(&self.entries);
         let is_new = match (entries.get(key), &entry) {
             (None, _) => true,
             (Some(Entry::Asks(known)), Entry::Asks(question)) if known == question => false,
-            (Some(Entry::Ends { calls: known, outcome }), Entry::Ends { calls, .. }) if known == calls => {
+            (Some(Entry::Ends { calls: known, outcome, .. }), Entry::Ends { calls, .. }) if known == calls => {
                 outcome.is_none()
             }
-            _ => return false,
+            (Some(earlier), _) => return Err(divergence::describe(earlier, &entry)),
         };
         if is_new {
             let cache = if is_shared { &mut entries.shared } else { &mut entries.own };
             cache.insert(key, entry, bytes, OUTCOME_BYTES_MIN.max(self.budget / OUTCOMES_SHARE));
         }
-        true
+        Ok(())
     }
 }

@@ -62,7 +62,7 @@ pub struct Reaction {
     pub reports: Vec<String>,
     /// How it has failed, starting with its host's name.
     pub error: Option<String>,
-    /// Whether no process is left.
+    /// Whether no process is left, and none will be started again.
     pub has_ended: bool,
 }
 
@@ -101,7 +101,7 @@ impl Supervised {
         Reaction {
             reports: reports.unwrap_or_default(),
             error: self.complaint().map(String::from),
-            has_ended: self.fate.has_ended,
+            has_ended: self.fate.has_ended && !self.spec(config).policy.restarts(self.fate),
         }
     }
 

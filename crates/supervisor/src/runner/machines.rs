@@ -171,10 +171,10 @@ impl Machines {
 
         let memo = &self.snapshots.memo;
         let mut answers = answers.into_iter();
-        let mut agrees = true;
+        let mut difference = None;
         let is_shared = activation.is_shared;
         let outcome = running.machine.activate(activation, &mut |question| {
-            agrees &= memo.add(key, Entry::Asks(question.clone()), is_shared);
+            difference = difference.take().or(memo.add(key, Entry::Asks(question.clone()), is_shared).err());
             let answer = answers.next().unwrap_or_else(|| ask(question));
             key = key.then(&answer);
             answer
@@ -182,12 +182,11 @@ impl Machines {
         tracing::trace!("end of the activation {key:x?}");
         running.unsaved_work += began.elapsed();
         let kept = (!ticket.is_cold).then(|| Arc::new(outcome.clone()));
-        if agrees && memo.add(key, Entry::Ends { calls: outcome.calls, outcome: kept }, is_shared) {
-            return Ok(outcome);
-        }
+        let end = Entry::Ends { calls: outcome.calls, marks: running.machine.take_marks(), outcome: kept };
+        let Some(difference) = difference.or_else(|| memo.add(key, end, is_shared).err()) else { return Ok(outcome) };
         Err(Refusal::Invalid(format!(
-            "has diverged at {seconds:.6} s: after the same inputs as in an earlier run, its system calls or its output \
-             differ. It may use the CPU's random instructions (rdrand, rdseed), or read a real file that changes"
+            "has diverged at {seconds:.6} s: after the same inputs as in an earlier run, {difference}. \
+             It may use the CPU's random instructions (rdrand, rdseed), or read a real file that changes"
         )))
     }
 }

@@ -6,11 +6,15 @@ use std::collections::BTreeMap;
 use nix::libc::{self, user_regs_struct as Registers};
 use nix::sys::ptrace;
 
-use super::sys::{ARCH_SET_CPUID, set_cpuid_faults};
+use super::sys::{ARCH_SET_CPUID, SharedClocks, set_cpuid_faults};
 use super::{RealId, Thread, memory};
 
 /// What each reading adds to the time stamp counter, so that a loop that waits for it ends.
 const READING_TICKS: u64 = 100;
+
+/// The counter counts nanoseconds, and `cpuid` says so wherever a program may look.
+const HERTZ: u32 = 1_000_000_000;
+const BRAND: &[u8; 48] = b"Simulated x86-64 processor @ 1.00GHz\0\0\0\0\0\0\0\0\0\0\0\0";
 
 /// The hidden features, which cannot be trapped: random numbers, transactions that an interrupt aborts, timed waits, and
 /// the number of the real core.
@@ -44,14 +48,30 @@ fn identify(leaf: u32, subleaf: u32) -> CpuidResult {
         // These also name the core.
         (0xb | 0x1f | 0x8000_0026, _) => CpuidResult { edx: 0, ..real },
         (0x8000_001e, _) => CpuidResult { eax: 0, ebx: real.ebx & !0xff, ecx: 0, ..real },
+        // The ratio of the counter to the crystal, and the crystal's rate. Then rates in MHz, and a hypervisor's in kHz.
+        (0x15, _) => CpuidResult { eax: 1, ebx: 1, ecx: HERTZ, edx: 0 },
+        (0x16, _) => CpuidResult { eax: HERTZ / 1_000_000, ebx: HERTZ / 1_000_000, ..real },
+        (0x4000_0010, _) => CpuidResult { eax: HERTZ / 1000, ..real },
+        (0x8000_0002..=0x8000_0004, _) => {
+            let words = &BRAND.as_chunks().0[4 * (leaf - 0x8000_0002) as usize..];
+            let [eax, ebx, ecx, edx] = std::array::from_fn(|index| u32::from_le_bytes(words[index]));
+            CpuidResult { eax, ebx, ecx, edx }
+        }
         _ => real,
     }
 }
 
-fn read_counter(counter: &mut u64, registers: &mut Registers) {
-    *counter += READING_TICKS;
-    registers.rax = *counter & u64::from(u32::MAX);
-    registers.rdx = *counter >> u32::BITS;
+/// Reads the counter, which is the monotonic clock. So the time that a reading takes passes on all clocks.
+fn read_counter(counter: &mut u64, clocks: &SharedClocks) -> u64 {
+    let mut page = clocks.get();
+    *counter = page.monotonic.max(*counter) + READING_TICKS;
+    // A run of release 0.1.2 leaves the page empty.
+    if page.monotonic != 0 {
+        page.realtime += *counter - page.monotonic;
+        page.monotonic = *counter;
+        clocks.set(page);
+    }
+    *counter
 }
 
 impl Processor {
@@ -67,9 +87,13 @@ impl Processor {
         mut registers: Registers,
         loader: u64,
         counter: &mut u64,
+        clocks: &SharedClocks,
     ) -> nix::Result<bool> {
         let is_loader = (loader..loader + LOADER_CODE_BYTES).contains(&registers.rip);
-        let counter = if is_loader { &mut 0 } else { counter };
+        let mut read_into = |registers: &mut Registers| {
+            let ticks = if is_loader { READING_TICKS } else { read_counter(counter, clocks) };
+            (registers.rax, registers.rdx) = (ticks & u64::from(u32::MAX), ticks >> u32::BITS);
+        };
         match memory::array(thread, registers.rip) {
             Ok([0x0f, 0xa2, _]) => {
                 let leaf = registers.rax as u32;
@@ -80,12 +104,12 @@ impl Processor {
                 registers.rip += 2;
             }
             Ok([0x0f, 0x31, _]) => {
-                read_counter(counter, &mut registers);
+                read_into(&mut registers);
                 registers.rip += 2;
             }
             // `rdtscp` also gives the number of the core.
             Ok([0x0f, 0x01, 0xf9]) => {
-                read_counter(counter, &mut registers);
+                read_into(&mut registers);
                 registers.rcx = 0;
                 registers.rip += 3;
             }

@@ -79,7 +79,8 @@ impl Tracees {
     }
 
     pub fn read(&self, process: Pid, address: u64, buffer: &mut [u8]) -> Result<(), i32> {
-        raw(read(self.real_id(process)?, address, buffer))
+        let process = self.processes.get(&process).ok_or(libc::EFAULT)?;
+        raw(read(process.real, address, buffer)).map(|()| process.switch_points.hide(address, buffer))
     }
 
     pub fn write(&self, process: Pid, address: u64, bytes: &[u8]) -> Result<(), i32> {

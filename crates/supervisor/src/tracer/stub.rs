@@ -34,6 +34,11 @@ pub const PROGRAM_PATH: u64 = ADDRESS + PAGE_BYTES;
 const ARGUMENTS: u64 = PROGRAM_PATH + 2 * PAGE_BYTES;
 const BYTES: u64 = 3 << 20;
 
+/// Whether a range of addresses has some of these pages.
+pub fn overlaps(address: u64, length: u64) -> bool {
+    address < PROGRAM_PATH + BYTES && address.saturating_add(length) > CLOCK_PAGE
+}
+
 /// Results from here on are negated error numbers.
 const FIRST_ERROR: u64 = -4095_i64 as u64;
 

@@ -1,6 +1,7 @@
 //! Breakpoints at which a thread can lose its turn, although it makes no system call.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -12,11 +13,15 @@ use nix::sys::wait::WaitStatus;
 use rumormill_core::facts::Site;
 use rumormill_kernel::linux::{Step, Tid};
 
+use super::guards::Guard;
 use super::spin::Found;
 use super::{RealId, Tracees, regions};
 
 /// The instruction `int3`.
 const BREAKPOINT: u8 = 0xcc;
+
+/// The instruction `pushf`. A step over it would leave the trap flag on the program's stack.
+const PUSH_FLAGS: u8 = 0x9c;
 
 /// The switch points of one process.
 #[derive(Clone, Default)]
@@ -29,11 +34,36 @@ pub struct SwitchPoints {
     sites: Rc<BTreeMap<u64, Site>>,
     /// Which choice of functions it has, unless it has loaded more code since.
     pub edition: Option<u64>,
+    pub guard: Guard,
 }
 
 impl SwitchPoints {
     fn original_at(&self, address: u64) -> Option<u8> {
         self.originals.get(&address).map(|(_, byte)| *byte).filter(|_| self.passes.get(&address) != Some(&None))
+    }
+
+    /// Returns the address and the original byte of each breakpoint in a range.
+    fn within(&self, range: Range<u64>) -> impl Iterator<Item = (u64, u8)> {
+        self.originals.range(range).filter_map(|(address, _)| Some((*address, self.original_at(*address)?)))
+    }
+
+    /// Removes the breakpoints in a range.
+    pub fn clear_all(&mut self, thread: RealId, range: Range<u64>) -> nix::Result<()> {
+        self.within(range.clone()).try_for_each(|(address, original)| swap(thread, address, original).map(drop))?;
+        self.forget(range);
+        Ok(())
+    }
+
+    /// The same for code that is no longer there.
+    pub fn forget(&mut self, range: Range<u64>) {
+        self.passes.extend(self.originals.range(range).map(|(address, _)| (*address, None)));
+    }
+
+    /// Undoes the breakpoints in bytes that a system call has read.
+    pub fn hide(&self, address: u64, bytes: &mut [u8]) {
+        for (place, original) in self.within(address..address.saturating_add(bytes.len() as u64)) {
+            bytes[(place - address) as usize] = original;
+        }
     }
 }
 
@@ -55,7 +85,8 @@ impl Tracees {
         let originals =
             addresses.map(|(index, address)| Ok((address, (index, swap(process.real, address, BREAKPOINT)?))));
         process.switch_points.originals = Rc::new(originals.collect::<nix::Result<_>>()?);
-        Ok(())
+        let regions = regions::read(process.real, "maps").map_err(|_| Errno::ESRCH)?;
+        regions.iter().filter(|region| region.range.contains(&entry)).try_for_each(|region| self.guard(id, region))
     }
 
     /// Sets breakpoints at these groups of the functions in a thread's process. Earlier ones stay.
@@ -64,24 +95,29 @@ impl Tracees {
         let real = self.thread(id)?.real;
         let tools = Rc::clone(&self.tools);
         let process = self.process_of(id)?;
-        let points = &mut process.switch_points;
-        if process.borrows_memory || points.edition.replace(edition) == Some(edition) {
+        if process.borrows_memory || process.switch_points.edition.replace(edition) == Some(edition) {
             return Ok(());
         }
         let regions = regions::read(real, "maps").map_err(|_| Errno::ESRCH)?;
         for region in regions.iter().filter(|region| region.access == "r-xp") {
             let mapped = region.offset..region.offset + region.length();
             let functions = tools.functions.of(&region.path, &root);
+            let points = &mut self.process_of(id)?.switch_points;
             for function in
                 functions.iter().filter(|function| function.group & groups != 0 && mapped.contains(&function.offset))
             {
                 let address = region.range.start + function.offset - region.offset;
                 let original = swap(real, address, BREAKPOINT)?;
-                if original != BREAKPOINT {
+                if original == PUSH_FLAGS {
+                    swap(real, address, original)?;
+                } else if original != BREAKPOINT {
                     Rc::make_mut(&mut points.originals).insert(address, (0, original));
                     Rc::make_mut(&mut points.sites).insert(address, function.site.clone());
                     points.passes.remove(&address);
                 }
+            }
+            if points.within(region.range.clone()).next().is_some() {
+                self.guard(id, region)?;
             }
         }
         Ok(())
@@ -115,7 +151,9 @@ impl Tracees {
     pub(super) fn arrive_at_switch_point(&mut self, id: Tid) -> nix::Result<Option<Step>> {
         let address = self.thread(id)?.registers.rip.wrapping_sub(size_of_val(&BREAKPOINT) as u64);
         let points = &mut self.process_of(id)?.switch_points;
-        let Some(&(index, _)) = points.originals.get(&address) else { return Ok(None) };
+        let Some(&(index, _)) = points.originals.get(&address).filter(|_| points.original_at(address).is_some()) else {
+            return Ok(None);
+        };
         let passes = points.passes.get(&address).copied().flatten().unwrap_or(0) + 1;
         points.passes.insert(address, Some(passes));
         self.thread(id)?.registers.rip = address;
@@ -132,7 +170,7 @@ impl Tracees {
         if let Found::Stop(WaitStatus::Stopped(_, Signal::SIGSEGV)) = found {
             let registers = self.fetch_registers(id)?;
             let loader = self.process_of(id)?.loader;
-            if self.processor.emulate(real, registers, loader, counter)? {
+            if self.processor.emulate(real, registers, loader, counter, &self.tools.clocks)? {
                 found = Found::Nothing;
             }
         }

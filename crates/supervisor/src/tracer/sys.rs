@@ -1,4 +1,4 @@
-//! All `unsafe` code of the supervisor: two objects for tracees, the page from which they read the clocks, and three raw calls.
+//! All `unsafe` code of the supervisor: two objects for tracees, the page from which they read the clocks, and four raw calls.
 #![allow(unsafe_code)]
 
 use std::fs::File;
@@ -95,6 +95,12 @@ pub fn set_cpuid_faults(faults: bool) {
     std::hint::black_box(is_x86_feature_detected!("tbm"));
     // SAFETY: the call touches no memory.
     unsafe { libc::syscall(libc::SYS_arch_prctl, ARCH_SET_CPUID, u64::from(!faults)) };
+}
+
+/// Returns the address of the access that has caused a `SIGSEGV`.
+pub fn fault_address(info: &libc::siginfo_t) -> u64 {
+    // SAFETY: the kernel has filled the whole structure, and any bits are a valid address.
+    unsafe { info.si_addr() as u64 }
 }
 
 /// A thread's floating-point and vector registers, as `xsave` stores them.

@@ -21,4 +21,5 @@ experiment(
     topology = lambda p: regular_graph(p.degree),
     stop = targets_met(within = "60s"),
     check = [],  # Checks would slow a run of a million peers; --check all turns them on.
+    explore_check = all_properties(),
 )

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use rumormill_core::plan::{Ending, FileSystemModel};
+use rumormill_core::plan::{Ending, FileSystemModel, Situation};
 
 use crate::fs::{FileSystem, Node, Owner, ROOT};
 
 fn mount(records: &[Vec<u8>], model: FileSystemModel, ending: Ending, seed: u64) -> FileSystem {
-    let mut files = FileSystem::new(&[], Owner::USER, Some(model));
+    let mut files = FileSystem::new(&[], Owner::USER, Situation::of_today(model));
     files.load(records);
     files.mount(ending, seed);
     files
@@ -230,4 +230,21 @@ fn an_append_that_leaves_zeros_is_not_reported_as_lost() {
     };
     let outcomes = Vec::from_iter(BTreeSet::from_iter((0..500).map(outcome)));
     assert_eq!(outcomes, ["o\0: the power cut left zeros in place of", "o: the power cut lost", "on: "]);
+}
+
+#[test]
+fn a_name_is_durable_within_5_s_and_data_after_30_to_40_s() {
+    let records = journal(FileSystemModel::Default, |files| _ = put(files, "new", b"n"));
+    let seen_after = |power_cut_second| {
+        let situation = Situation { power_cut_second, ..Situation::of_today(FileSystemModel::Default) };
+        BTreeSet::from_iter((0..200).map(|seed| {
+            let mut files = FileSystem::new(&[], Owner::USER, situation);
+            files.load(&records);
+            files.mount(Ending::PowerCut, seed);
+            read(&files, "new")
+        }))
+    };
+    assert!(seen_after(4).contains(&None) && !seen_after(5).contains(&None));
+    assert!(seen_after(35).contains(&Some(String::new())));
+    assert_eq!(seen_after(40), [Some("n".into())].into());
 }

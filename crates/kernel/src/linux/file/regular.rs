@@ -40,6 +40,8 @@ impl Operations for Regular {
         }
         if cx.kernel.is_report_file(node) {
             cx.guest.output(crate::linux::REPORT_STREAM, data);
+            let (_, reports) = cx.kernel.reports.get_or_insert_with(|| (node, Default::default()));
+            reports.write(reports.size(), data);
             return Ok(data.len());
         }
         // pwrite(2) lists as a bug that `O_APPEND` overrides the offset.
@@ -90,7 +92,12 @@ impl Operations for Regular {
 
 impl Kernel {
     pub(in crate::linux) fn size_of(&self, node: Node) -> usize {
-        self.files.inode(node).contents.size()
+        self.reports_in(node).unwrap_or(&self.files.inode(node).contents).size()
+    }
+
+    /// Returns the contents of the report file, if this is that.
+    pub(in crate::linux) fn reports_in(&self, node: Node) -> Option<&crate::fs::Contents> {
+        self.reports.as_ref().filter(|(file, _)| *file == node).map(|(_, contents)| contents)
     }
 
     pub(in crate::linux) fn free_bytes(&self) -> u64 {

@@ -1,12 +1,13 @@
 //! While one of the host's own files is mapped, a piece of real [shared memory](SharedMemory) mirrors it.
 //!
 //! Calls change both the file and its mirror. A store changes only the mirror, so that is what reads see. At a sync, at the
-//! last unmapping and when the host goes down, the pages that differ become ordinary unsynced writes. A power cut thus
-//! sees each page as it was at one of those times, and not its states in between.
+//! last unmapping, every 5 s and when the host goes down, the pages that differ become ordinary unsynced writes. A power
+//! cut thus sees each page as it was at one of those times, and not its states in between.
 
 use std::ops::Range;
 
 use super::{MAPPING, Mapping};
+use crate::fs::WRITE_BACK_PERIOD;
 use crate::linux::context::lower_of;
 use crate::linux::prelude::*;
 use crate::linux::vfs::Place;
@@ -20,6 +21,14 @@ pub struct Mirror {
     pub mappings: u32,
     /// Whether some mapping could have stored to it.
     pub may_be_dirty: bool,
+}
+
+/// The monotonic times by which stores to mapped files get their age.
+#[derive(Clone, Default)]
+pub struct StoreScans {
+    scanned_at: u64,
+    /// No store is later than this.
+    pub ran_until: u64,
 }
 
 /// The real machine's shortage must not look like a fault of the program.
@@ -76,6 +85,22 @@ impl Kernel {
                 self.write_back(guest, node, 0..usize::MAX);
             }
         }
+    }
+
+    /// Looks for stores now and then, so that time can make them durable.
+    pub(in crate::linux) fn scan_stores(&mut self, guest: &mut dyn Guest) {
+        let now = self.clocks.monotonic;
+        if now < self.store_scans.scanned_at + WRITE_BACK_PERIOD || !self.files.has_write_back() {
+            return;
+        }
+        self.store_scans.scanned_at = now;
+        self.files.date = self.store_scans.ran_until;
+        for node in self.inodes.keys_where(|inode| inode.mirror.is_some()) {
+            if self.files.inode(node).links > 0 && !self.files.inode(node).is_volatile {
+                self.write_back(guest, node, 0..usize::MAX);
+            }
+        }
+        self.files.date = now;
     }
 
     /// Turns the stores to the pages of a range into writes.
@@ -148,6 +173,9 @@ impl Context<'_> {
 
     /// Returns the bytes of a regular file, wherever they are.
     pub fn read_node(&mut self, node: Node, start: usize, length: usize) -> Result<Vec<u8>> {
+        if let Some(reports) = self.kernel.reports_in(node) {
+            return Ok(reports.read(start, length));
+        }
         if self.kernel.mirror(node).is_some_and(|mirror| mirror.may_be_dirty) {
             let range = start..self.kernel.size_of(node).min(start + length);
             return or_refuse(self.tracer(MAPPING)?.shared_memory().read(node, range));

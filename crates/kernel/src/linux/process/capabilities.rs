@@ -1,6 +1,6 @@
 //! The privileges of root, which a process can keep or give up one by one: see capabilities(7).
 //!
-//! Root starts with those that it has in a Docker container. Files have none.
+//! By default, root starts with those that it has in a Docker container. Files have none.
 
 use super::credentials::Ids;
 use crate::linux::abi::{CapabilityHeader, CapabilityWords};
@@ -14,23 +14,88 @@ const VERSION_3: u32 = 0x2008_0522;
 const NUMBER_MAX: u64 = 40;
 
 bitflags::bitflags! {
-    /// Only those that root can have.
-    #[derive(Clone, Copy, PartialEq, Eq)]
-    pub struct Capability: u32 {
+    #[derive(Clone, Copy, PartialEq, Eq, Hash)]
+    pub struct Capability: u64 {
         const CHOWN = 1 << 0;
         const DAC_OVERRIDE = 1 << 1;
+        const DAC_READ_SEARCH = 1 << 2;
         const FOWNER = 1 << 3;
         const FSETID = 1 << 4;
         const KILL = 1 << 5;
         const SETGID = 1 << 6;
         const SETUID = 1 << 7;
         const SETPCAP = 1 << 8;
+        const LINUX_IMMUTABLE = 1 << 9;
         const NET_BIND_SERVICE = 1 << 10;
+        const NET_BROADCAST = 1 << 11;
+        const NET_ADMIN = 1 << 12;
         const NET_RAW = 1 << 13;
+        const IPC_LOCK = 1 << 14;
+        const IPC_OWNER = 1 << 15;
+        const SYS_MODULE = 1 << 16;
+        const SYS_RAWIO = 1 << 17;
         const SYS_CHROOT = 1 << 18;
+        const SYS_PTRACE = 1 << 19;
+        const SYS_PACCT = 1 << 20;
+        const SYS_ADMIN = 1 << 21;
+        const SYS_BOOT = 1 << 22;
+        const SYS_NICE = 1 << 23;
+        const SYS_RESOURCE = 1 << 24;
+        const SYS_TIME = 1 << 25;
+        const SYS_TTY_CONFIG = 1 << 26;
         const MKNOD = 1 << 27;
+        const LEASE = 1 << 28;
         const AUDIT_WRITE = 1 << 29;
+        const AUDIT_CONTROL = 1 << 30;
         const SETFCAP = 1 << 31;
+        const MAC_OVERRIDE = 1 << 32;
+        const MAC_ADMIN = 1 << 33;
+        const SYSLOG = 1 << 34;
+        const WAKE_ALARM = 1 << 35;
+        const BLOCK_SUSPEND = 1 << 36;
+        const AUDIT_READ = 1 << 37;
+        const PERFMON = 1 << 38;
+        const BPF = 1 << 39;
+        const CHECKPOINT_RESTORE = 1 << 40;
+    }
+}
+
+/// Those of root in a Docker container, as its `/proc/self/status` shows them.
+const OF_DOCKER: Capability = Capability::from_bits_retain(0xa804_25fb);
+
+/// The capabilities with which the commands of a host start.
+#[derive(Clone, Copy, Hash)]
+pub struct Privileges {
+    /// Those of root.
+    bounding: Capability,
+    /// Those of another user.
+    ambient: Capability,
+}
+
+impl Default for Privileges {
+    fn default() -> Self {
+        Self { bounding: OF_DOCKER, ambient: Capability::empty() }
+    }
+}
+
+impl Privileges {
+    /// Changes Docker's set by names such as `NET_ADMIN` or `ALL`. With `are_ambient`, an ordinary user gets the added
+    /// ones too, as with systemd's `AmbientCapabilities=`.
+    ///
+    /// # Errors
+    /// A name that no capability has.
+    pub fn new<'a>(added: &'a [String], dropped: &'a [String], are_ambient: bool) -> Result<Self, &'a str> {
+        let parse = |names: &'a [String]| -> Result<Capability, &'a str> {
+            let one = |name: &'a String| match name.to_ascii_uppercase().trim_start_matches("CAP_") {
+                "ALL" => Ok(Capability::all()),
+                short => Capability::from_name(short).ok_or(name.as_str()),
+            };
+            names.iter().map(one).collect()
+        };
+        let (added, dropped) = (parse(added)?, parse(dropped)?);
+        // Docker lets a name win over `ALL`, and otherwise an addition.
+        let bounding = if added.is_all() { added - dropped } else { (OF_DOCKER - dropped) | added };
+        Ok(Self { bounding, ambient: if are_ambient { added & bounding } else { Capability::empty() } })
     }
 }
 
@@ -46,16 +111,9 @@ pub struct Capabilities {
 }
 
 impl Capabilities {
-    pub fn of(user: u32) -> Self {
-        let held = if user == 0 { Capability::all() } else { Capability::empty() };
-        Self {
-            effective: held,
-            permitted: held,
-            inheritable: Capability::empty(),
-            ambient: Capability::empty(),
-            bounding: Capability::all(),
-            outlast_root: false,
-        }
+    pub fn of(user: u32, Privileges { bounding, ambient }: Privileges) -> Self {
+        let held = if user == 0 { bounding } else { ambient };
+        Self { effective: held, permitted: held, inheritable: ambient, ambient, bounding, outlast_root: false }
     }
 
     /// See "Effect of user ID changes on capabilities".
@@ -114,10 +172,10 @@ impl Capabilities {
     }
 }
 
-/// Returns the capability with a number, or the empty set if nobody can have that one.
+/// Returns the capability with a number.
 fn numbered(number: u64) -> Result<Capability> {
     ensure(number <= NUMBER_MAX, EINVAL)?;
-    Ok(Capability::from_bits_truncate((1_u64 << number) as u32))
+    Ok(Capability::from_bits_truncate(1 << number))
 }
 
 /// Returns how many words a set has in the header's version. For an unknown one, capget(2) stores the preferred version.
@@ -139,12 +197,12 @@ pub fn sys_capget(cx: &mut Context<'_>, header: Pointer<CapabilityHeader>, sets:
     let pid = cx.read(header)?.pid;
     ensure(pid >= 0, EINVAL)?;
     let held = cx.kernel.processes[cx.named_process(pid)?].credentials.capabilities;
-    let low = CapabilityWords {
-        effective: held.effective.bits(),
-        permitted: held.permitted.bits(),
-        inheritable: held.inheritable.bits(),
+    let half = |shift: u32| CapabilityWords {
+        effective: (held.effective.bits() >> shift) as u32,
+        permitted: (held.permitted.bits() >> shift) as u32,
+        inheritable: (held.inheritable.bits() >> shift) as u32,
     };
-    cx.write_array(sets, &[low, Zeroable::zeroed()][..words])
+    cx.write_array(sets, &[half(0), half(u32::BITS)][..words])
 }
 
 /// See "Programmatically adjusting capability sets".
@@ -152,11 +210,13 @@ pub fn sys_capset(cx: &mut Context<'_>, header: Pointer<CapabilityHeader>, sets:
     let words = words_in_set(cx, header)?;
     ensure([0, cx.tid].contains(&cx.read(header)?.pid.cast_unsigned()), EPERM)?;
     let wanted = cx.read_array(sets, words)?;
-    let has_high_bits = wanted[1..].iter().any(|it| it.effective | it.permitted | it.inheritable != 0);
-    let CapabilityWords { effective, permitted, inheritable } = wanted[0];
-    let [effective, permitted, inheritable] = [effective, permitted, inheritable].map(Capability::from_bits_retain);
-    if has_high_bits || !Capability::all().contains(effective | permitted | inheritable) {
-        return cx.decline("capabilities that root lacks in a container", EPERM);
+    let set = |half: fn(&CapabilityWords) -> u32| {
+        Capability::from_bits_truncate(wanted.iter().rfold(0, |bits, words| bits << u32::BITS | u64::from(half(words))))
+    };
+    let (effective, permitted, inheritable) =
+        (set(|it| it.effective), set(|it| it.permitted), set(|it| it.inheritable));
+    if !cx.kernel.privileges.bounding.contains(effective | permitted | inheritable) {
+        return cx.decline("capabilities that the host has not been given", EPERM);
     }
 
     let held = &mut cx.process_mut().credentials.capabilities;

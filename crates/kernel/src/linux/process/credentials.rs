@@ -2,7 +2,7 @@
 //!
 //! Linux keeps them for each thread, and libc repeats a change in all. Here they belong to the process.
 
-use super::capabilities::Capabilities;
+use super::capabilities::{Capabilities, Privileges};
 use crate::fs::{Attributes, Owner};
 use crate::linux::prelude::*;
 use crate::linux::vfs::attributes::set_id_bits;
@@ -28,8 +28,13 @@ pub struct Ids {
 }
 
 impl Credentials {
-    pub fn new(Owner { user, group }: Owner) -> Self {
-        Self { user: Ids::all(user), group: Ids::all(group), groups: vec![group], capabilities: Capabilities::of(user) }
+    pub fn new(Owner { user, group }: Owner, privileges: Privileges) -> Self {
+        Self {
+            user: Ids::all(user),
+            group: Ids::all(group),
+            groups: vec![group],
+            capabilities: Capabilities::of(user, privileges),
+        }
     }
 
     pub fn effective(&self) -> Owner {

@@ -77,7 +77,7 @@ pub fn sys_prlimit64(
     let current = cx.kernel.processes[pid].limits.get(resource);
     if let Some(new) = cx.read_optional(new)? {
         ensure(new.soft <= new.hard, EINVAL)?;
-        ensure(new.hard <= current.hard || cx.is_root(), EPERM)?;
+        ensure(new.hard <= current.hard || cx.is_root() || cx.can(Capability::SYS_RESOURCE), EPERM)?;
         ensure(resource != libc::RLIMIT_NOFILE || new.hard <= DESCRIPTORS_MAX, EPERM)?;
         match resource {
             _ if new.soft == current.soft => {}

@@ -54,7 +54,7 @@ pub fn sys_getpriority(cx: &mut Context<'_>, which: u32, who: u32) -> Result<i32
 pub fn sys_setpriority(cx: &mut Context<'_>, which: u32, who: u32, nice: i32) -> Result {
     let nice = nice.clamp(*NICE.start(), *NICE.end());
     for tid in select(cx, which, who)? {
-        ensure(cx.is_root() || nice >= cx.kernel.threads[tid].priority.nice, EACCES)?;
+        ensure(cx.is_root() || cx.can(Capability::SYS_NICE) || nice >= cx.kernel.threads[tid].priority.nice, EACCES)?;
         cx.kernel.threads[tid].priority.nice = nice;
     }
     Ok(())

@@ -17,6 +17,9 @@ const STICKINESS_MIN: f64 = 0.8;
 /// By how many nanoseconds readings may delay a timer. This is Linux's default: see `PR_SET_TIMERSLACK`.
 const SLACK: u64 = 50_000;
 
+/// The most time that readings of the cycle counter take in one step. They move the page's clocks too.
+const COUNTER_TIME_MAX: u64 = crate::SECOND;
+
 pub(super) const READINGS: [i64; 3] = [libc::SYS_clock_gettime, libc::SYS_gettimeofday, libc::SYS_time];
 
 impl Kernel {
@@ -48,7 +51,7 @@ impl Context<'_> {
         // A program can write to the page, so its values are bounded.
         let page = self.guest.clock_page().copied().unwrap_or_default();
         let readings = granted.saturating_sub(page.readings_left);
-        self.kernel.spend(page.monotonic.saturating_sub(monotonic).min(readings * CLOCK_READ_MAX));
+        self.kernel.spend(page.monotonic.saturating_sub(monotonic).min(readings * CLOCK_READ_MAX + COUNTER_TIME_MAX));
         self.kernel.charge(self.tid, readings * CALL_CPU_TIME);
         self.kernel.scheduler.steps_left -= readings as u32;
         if ends_turn && readings == granted && matches!(step, Step::Call(call) if READINGS.contains(&call.0)) {

@@ -1,4 +1,4 @@
-//! TCP and UDP sockets, whose state is in the [network](crate::net): see ip(7) and ipv6(7).
+//! TCP, UDP and ICMP sockets, whose state is in the [network](crate::net): see ip(7) and ipv6(7).
 
 mod ancillary;
 mod listing;
@@ -6,34 +6,52 @@ mod settings;
 
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
-use libc::{AF_INET, AF_INET6, EAFNOSUPPORT, EALREADY, EINPROGRESS, IPPROTO_TCP, IPPROTO_UDP, SOCK_DGRAM, SOCK_STREAM};
+use libc::{
+    AF_INET, AF_INET6, EAFNOSUPPORT, EALREADY, EINPROGRESS, IPPROTO_TCP, IPPROTO_UDP, SOCK_DGRAM, SOCK_RAW, SOCK_STREAM,
+};
 use rumormill_core::behaviour::Behaviour;
 
 use super::{Domain, Family, Incoming, MessageFlags, OptionKey, Outgoing, family_of};
 use crate::linux::abi::{AddressV4, AddressV6};
 use crate::linux::prelude::*;
-use crate::net::{SocketId, Wake};
+use crate::net::{Icmp, SocketId, Wake};
 
 #[derive(Clone, Copy)]
 pub struct Inet {
     id: SocketId,
     is_v6: bool,
     is_stream: bool,
+    icmp: Option<Icmp>,
+}
+
+/// The most datagrams into which `UDP_SEGMENT` cuts one send.
+const SEGMENTS_MAX: usize = 64;
+
+const fn icmp_protocol(is_v6: bool) -> i32 {
+    if is_v6 { libc::IPPROTO_ICMPV6 } else { libc::IPPROTO_ICMP }
 }
 
 pub fn create(cx: &mut Context<'_>, is_v6: bool, style: i32, protocol: i32) -> Result<File> {
-    let is_stream = match (style, protocol) {
-        (SOCK_STREAM, 0 | IPPROTO_TCP) => true,
-        (SOCK_DGRAM, 0 | IPPROTO_UDP) => false,
-        (libc::SOCK_RAW, _) => return cx.decline("raw sockets", EPERM),
-        _ => return cx.decline("IP protocols other than TCP and UDP", libc::EPROTONOSUPPORT),
+    let is_icmp = protocol == icmp_protocol(is_v6);
+    let icmp = match (style, protocol) {
+        (SOCK_STREAM, 0 | IPPROTO_TCP) | (SOCK_DGRAM, 0 | IPPROTO_UDP) => None,
+        // Docker and systemd allow these to all users: see `ping_group_range`.
+        (SOCK_DGRAM, _) if is_icmp => Some(Icmp::Ping),
+        (SOCK_RAW, _) if !cx.can(Capability::NET_RAW) => return cx.decline("a raw socket without NET_RAW", EPERM),
+        (SOCK_RAW, _) if is_icmp => Some(Icmp::Raw),
+        (SOCK_RAW, _) => return cx.decline("raw sockets other than those of ICMP", EPERM),
+        _ => return cx.decline("IP protocols other than TCP, UDP and ICMP", libc::EPROTONOSUPPORT),
     };
+    let is_stream = style == SOCK_STREAM;
     let id = cx.kernel.network.socket(is_v6, is_stream);
     let is_like_linux = cx.kernel.has(Behaviour::LinuxTcp);
     let tuning = cx.kernel.network.tuning(id)?;
     tuning.delays_small_segments = is_like_linux;
     tuning.has_quick_acks = is_like_linux;
-    Ok(Inet { id, is_v6, is_stream }.open(cx.kernel))
+    tuning.grows_send_buffer = is_like_linux;
+    tuning.grows_receive_buffer = is_like_linux;
+    tuning.icmp = icmp;
+    Ok(Inet { id, is_v6, is_stream, icmp }.open(cx.kernel))
 }
 
 impl Kernel {
@@ -87,7 +105,12 @@ pub fn encode(address: SocketAddr, is_v6: bool) -> Vec<u8> {
 
 impl Inet {
     fn open(self, kernel: &mut Kernel) -> File {
-        let file = kernel.create_socket(Domain::Inet(self), if self.is_stream { SOCK_STREAM } else { SOCK_DGRAM });
+        let style = match self.icmp {
+            Some(Icmp::Raw) => SOCK_RAW,
+            _ if self.is_stream => SOCK_STREAM,
+            _ => SOCK_DGRAM,
+        };
+        let file = kernel.create_socket(Domain::Inet(self), style);
         kernel.open.sockets.inet_files.insert(self.id, file.id);
         file
     }
@@ -109,7 +132,12 @@ impl Inet {
 
 impl Family for Inet {
     fn numbers(&self) -> (i32, i32) {
-        (if self.is_v6 { AF_INET6 } else { AF_INET }, if self.is_stream { IPPROTO_TCP } else { IPPROTO_UDP })
+        let protocol = match self.icmp {
+            Some(_) => icmp_protocol(self.is_v6),
+            None if self.is_stream => IPPROTO_TCP,
+            None => IPPROTO_UDP,
+        };
+        (if self.is_v6 { AF_INET6 } else { AF_INET }, protocol)
     }
 
     fn bind(&self, cx: &mut Context<'_>, _: File, address: &[u8]) -> Result {
@@ -175,10 +203,20 @@ impl Family for Inet {
             };
         }
         let to = (!message.to.is_empty()).then(|| self.destination(cx.kernel, message.to)).transpose()?;
-        ensure(to.is_none_or(|to| to.port() != 0), EINVAL)?;
+        ensure(to.is_none_or(|to| to.port() != 0) || self.icmp.is_some(), EINVAL)?;
         let destination = to.or_else(|| cx.kernel.network.getpeername(self.id).ok());
         let marks = ancillary::marks(cx.kernel, file, destination, message.control)?;
-        Ok(cx.kernel.network.send_datagram(self.id, message.data, to, marks).inspect(|_| cx.visit_send(self.id))?)
+        let datagrams = match ancillary::segment_bytes(cx.kernel, file, message.control)? {
+            bytes @ 1.. if bytes < message.data.len() => Vec::from_iter(message.data.chunks(bytes)),
+            _ => vec![message.data],
+        };
+        ensure(message.data.len() <= usize::from(u16::MAX), libc::EMSGSIZE)?;
+        ensure(datagrams.len() <= SEGMENTS_MAX, EINVAL)?;
+        for data in datagrams {
+            cx.kernel.network.send_datagram(self.id, data, to, marks)?;
+        }
+        cx.visit_send(self.id);
+        Ok(message.data.len())
     }
 
     fn receive(&self, cx: &mut Context<'_>, file: File, length: usize, peeks: bool) -> Result<Incoming> {

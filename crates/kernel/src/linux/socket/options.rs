@@ -27,6 +27,8 @@ enum Rule {
     Ignored,
     /// It fails as on a kernel without it, or for a process without the privilege.
     Declined(Errno),
+    /// Ignored for a process with `NET_ADMIN`, and declined for any other.
+    Privileged,
     Refused,
 }
 
@@ -57,13 +59,14 @@ options! {
         SO_TYPE | SO_DOMAIN | SO_PROTOCOL | SO_ERROR | SO_ACCEPTCONN | SO_PEERCRED | SO_SNDLOWAT | SO_COOKIE => ReadOnly,
         SO_INCOMING_NAPI_ID => ReadOnly,
         SO_RXQ_OVFL | SO_MAX_PACING_RATE => Ignored,
-        SO_RCVBUFFORCE | SO_SNDBUFFORCE | SO_MARK => Declined(EPERM),
+        SO_RCVBUFFORCE | SO_SNDBUFFORCE | SO_MARK => Privileged,
         SO_ZEROCOPY | SO_TIMESTAMPING | SO_TXTIME | SO_PEERSEC | SO_PEERGROUPS | SO_MEMINFO => Declined(ENOPROTOOPT),
         SO_ATTACH_REUSEPORT_CBPF | SO_ATTACH_REUSEPORT_EBPF | SO_ATTACH_BPF => Declined(ENOPROTOOPT),
         SO_ATTACH_FILTER | SO_PEEK_OFF => Refused,
     }
     IPPROTO_IP {
         IP_PKTINFO | IP_RECVTOS | IP_RECVTTL | IP_FREEBIND | IP_BIND_ADDRESS_NO_PORT | IP_RECVOPTS => Flag(false),
+        IP_RETOPTS => Flag(false),
         IP_MULTICAST_LOOP | IP_MULTICAST_ALL => Flag(true),
         IP_TOS | IP_MINTTL => Number(0),
         IP_TTL => Number(64),
@@ -107,8 +110,8 @@ options! {
         TCP_MD5SIG | TCP_SAVE_SYN => Declined(ENOPROTOOPT),
     }
     IPPROTO_UDP {
-        UDP_CORK => Flag(false),
-        UDP_SEGMENT | UDP_GRO => Declined(ENOPROTOOPT),
+        UDP_CORK | UDP_GRO => Flag(false),
+        UDP_SEGMENT => Number(0),
     }
     SOL_NETLINK {
         NETLINK_EXT_ACK | NETLINK_NO_ENOBUFS | NETLINK_CAP_ACK => Flag(false),
@@ -120,6 +123,12 @@ options! {
 /// Finds an option that the socket has. `wrong_level` is the error for that of another protocol.
 fn find(cx: &mut Context<'_>, socket: Socket, key: OptionKey, wrong_level: Errno) -> Result<(&'static str, Rule)> {
     let (domain, protocol) = socket.family().numbers();
+    // The filters of raw sockets only spare a program messages that it must be able to skip anyway.
+    if [libc::IPPROTO_ICMP, libc::IPPROTO_ICMPV6].contains(&protocol)
+        && [libc::SOL_RAW, libc::IPPROTO_ICMPV6].contains(&key.0)
+    {
+        return Ok(("ICMP_FILTER", Rule::Bytes(0)));
+    }
     let has_level = match (key.0, domain) {
         (SOL_SOCKET, _) | (SOL_NETLINK, libc::AF_NETLINK) | (IPPROTO_IPV6, libc::AF_INET6) => true,
         (level, libc::AF_INET | libc::AF_INET6) => level == IPPROTO_IP || level == protocol,
@@ -127,7 +136,9 @@ fn find(cx: &mut Context<'_>, socket: Socket, key: OptionKey, wrong_level: Errno
     };
     ensure(has_level, if domain == libc::AF_UNIX { EOPNOTSUPP } else { wrong_level })?;
     match row(key) {
-        None => cx.decline("a rare or recent socket option", ENOPROTOOPT),
+        None => cx.decline(&format!("the socket option {} of level {}", key.1, key.0), ENOPROTOOPT),
+        Some((name, Rule::Privileged)) if cx.can(Capability::NET_ADMIN) => Ok((name, Rule::Ignored)),
+        Some((name, Rule::Privileged)) => cx.decline(name, EPERM),
         Some((name, Rule::Declined(errno))) => cx.decline(name, errno),
         Some((name, Rule::Refused)) => refuse(format!("the socket option {name}")),
         Some(row) => Ok(row),
@@ -157,7 +168,7 @@ pub fn sys_setsockopt(cx: &mut Context<'_>, fd: Fd, level: i32, name: i32, value
             }
             integer(number()?)
         }
-        Rule::ReadOnly | Rule::Declined(_) | Rule::Refused => return Err(ENOPROTOOPT.into()),
+        Rule::ReadOnly | Rule::Privileged | Rule::Declined(_) | Rule::Refused => return Err(ENOPROTOOPT.into()),
     };
     socket.family().apply_option(cx.kernel, key, &value)?;
     cx.kernel.open.sockets.options.entry(file.id).or_default().insert(key, value);
@@ -198,7 +209,7 @@ pub fn sys_getsockopt(
         (_, Rule::Buffer(_)) => integer(DEFAULT_BUFFER as i32),
         (_, Rule::Bytes(size)) => vec![0; size],
         (_, Rule::Name(default)) => abi::padded::<{ libc::IFNAMSIZ }>(default.as_bytes()).into(),
-        (_, Rule::ReadOnly | Rule::Ignored | Rule::Declined(_) | Rule::Refused) => integer(0),
+        (_, Rule::ReadOnly | Rule::Ignored | Rule::Privileged | Rule::Declined(_) | Rule::Refused) => integer(0),
     };
     value.truncate(capacity);
     cx.write_address(buffer, length, &value)

@@ -101,7 +101,12 @@ impl Context<'_> {
         let is_scoped = restrictions.intersects(Restrictions::SCOPES);
         let root = if is_scoped { self.place_at(directory)? } else { self.process().root.clone() };
         let start = if path.starts_with(b"/") { root.clone() } else { self.place_at(directory)? };
-        self.walk(start, path, follow, &mut Walk { restrictions, root, links: 0 })
+        let resolved = self.walk(start, path, follow, &mut Walk { restrictions, root, links: 0 });
+        let is_missing = matches!(resolved, Err(Error::Errno(ENOENT)) | Ok(Resolved { place: None, .. }));
+        if is_missing && path.starts_with(b"/sys/") {
+            self.kernel.omit_quietly(format!("lacked {}", path.escape_ascii()));
+        }
+        resolved
     }
 
     fn walk(&mut self, mut directory: Place, path: &[u8], follow: Follow, walk: &mut Walk) -> Result<Resolved> {

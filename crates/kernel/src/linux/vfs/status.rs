@@ -70,7 +70,7 @@ impl Context<'_> {
     fn status_of_node(&self, node: Node) -> Stat {
         let inode = self.kernel.files.inode(node);
         let attributes = &inode.attributes;
-        let size = if inode.is_directory() { PAGE } else { inode.contents.size() as u64 };
+        let size = if inode.is_directory() { PAGE } else { self.kernel.size_of(node) as u64 };
         let is_dense = inode.is_directory() || inode.origin.is_some();
         // A directory with real entries has one link, which tells `find` that they are not counted, as on overlayfs.
         let counts_subdirectories = inode.is_directory() && inode.origin.is_none() && inode.links > 0;

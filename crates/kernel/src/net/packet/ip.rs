@@ -18,6 +18,7 @@ impl Packet {
     pub fn to_ip(&self, from: u32, to: u32) -> Option<Vec<u8>> {
         let (group, marks) = match self.body {
             Body::MarkedDatagram { group, marks, .. } => (group, marks),
+            Body::Icmp { marks, .. } => (None, marks),
             _ => (None, Marks::USUAL),
         };
         let source = address_of(from, self.is_v6);
@@ -29,6 +30,13 @@ impl Packet {
                 ip.udp(self.source_port, self.destination_port).write_to_vec(&mut bytes, data)
             }
             Body::Segment(segment) => ip.tcp_header(self.tcp_header(segment)?).write_to_vec(&mut bytes, &segment.data),
+            Body::Icmp { data, .. } => {
+                let (&[kind, code, _, _, ref rest @ ..], payload) = data.split_first_chunk::<8>()?;
+                match self.is_v6 {
+                    true => ip.icmpv6_raw(kind, code, *rest).write_to_vec(&mut bytes, payload),
+                    false => ip.icmpv4_raw(kind, code, *rest).write_to_vec(&mut bytes, payload),
+                }
+            }
             Body::PortUnreachable => {
                 // ICMP quotes the headers of the datagram that it rejects.
                 let rejected = ip_header(destination, source, marks)?.udp(self.destination_port, self.source_port);

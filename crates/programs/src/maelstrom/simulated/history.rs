@@ -87,6 +87,7 @@ impl Monitor for Recorder {
             .conclusion(&results.history, matches!(options.workload, Workload::Broadcast | Workload::GSet))?;
         unread.map_or(Ok(()), |(node, id)| {
             Err(Complaint::anomaly(
+                "no-final-read",
                 [id],
                 format!("no-final-read: node {} answers no final read: #{id}", options.nodes[node]),
             ))

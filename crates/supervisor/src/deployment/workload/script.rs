@@ -45,7 +45,7 @@ impl Script {
         let mut host = deployment.host(&["workload".into()], 0, &Parameters::default())?;
         host.command.extend(["-c".into(), SERVER.into(), path.display().to_string()]);
         let mut lives = Lives::new(Arc::new(deployment));
-        let situation = Situation { file_system: Some(FileSystemModel::Default), ..Situation::default() };
+        let situation = Situation::of_today(FileSystemModel::Default);
         let boot = Boot { journal: Vec::new(), situation, power_cut_seed: 0, rng: Rng::new(0) };
         let remains = lives.renew(HOST).map_err(Refusal::into_why)?;
         let pid = lives.next_pid(HOST, situation.behaviours());

@@ -9,16 +9,12 @@ use crate::deployment::declared::{Probing, Ready};
 use crate::deployment::policy::RESTART_DELAY_MAX;
 use crate::machine::job::{Job, JobEnd, Purpose};
 use crate::roles::{Cx, Next};
-use crate::{Config, Supervised, Timer, lock};
+use crate::{Config, Supervised, Timer};
 
 const STAY_UP: Duration = Duration::from_secs(5);
 
 /// A service may wait this long for a stale lock before it gives up.
 const STAY_UP_MAX: Duration = Duration::from_secs(90);
-
-/// Most seeds wait with it only while the whole run takes at most so many activations. One in so many has no such limit.
-const WATCH_ACTIVATIONS: u64 = 500;
-const UNLIMITED_EVERY: u64 = 8;
 
 /// The pause between two health checks is at least this, and at least this part of the time so far.
 const PAUSE_MIN: Duration = Duration::from_millis(500);
@@ -31,7 +27,6 @@ pub(super) struct Recovery {
     failures: u32,
     /// How long it had run at the last of these failures.
     failed_after: Duration,
-    activations_at_start: u64,
     needs_health: bool,
     is_probing: bool,
     /// The number of the only timer that counts.
@@ -63,7 +58,6 @@ impl Recovery {
     pub(super) fn begin(&mut self, host: &Supervised, cx: &mut Cx<'_>, follows_fault: bool) {
         if must_recover(host, cx.config) && (follows_fault || self.is_pending) {
             self.set_pending(host, cx, true);
-            self.activations_at_start = lock(&cx.config.lives).activations;
             self.needs_health = health_check(host, cx.config).is_some();
             self.go_on(host, cx);
         }
@@ -94,16 +88,9 @@ impl Recovery {
             Some(_) if self.failures == 0 => self.set_pending(host, cx, false),
             // On a clock that drifts, a timer can be a little early.
             _ if uptime < self.least_uptime() => self.look_after(cx, self.least_uptime() - uptime + PAUSE_MIN),
-            None if uptime < STAY_UP_MAX && self.may_keep_watching(cx) => {
-                self.look_after(cx, PAUSE_MIN.max(uptime / LOOKS_PER_DOUBLING))
-            }
+            None if uptime < STAY_UP_MAX => self.look_after(cx, PAUSE_MIN.max(uptime / LOOKS_PER_DOUBLING)),
             _ => self.set_pending(host, cx, false),
         }
-    }
-
-    fn may_keep_watching(&self, cx: &Cx<'_>) -> bool {
-        lock(&cx.config.lives).activations < self.activations_at_start + WATCH_ACTIVATIONS
-            || cx.config.seed.get().is_some_and(|seed| seed.is_multiple_of(UNLIMITED_EVERY))
     }
 
     pub(super) fn look(&mut self, host: &Supervised, cx: &mut Cx<'_>, timer: u32) -> Next {

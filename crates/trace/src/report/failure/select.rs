@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use rumormill_core::Instant;
 use rumormill_core::explanation::{Names, named_peers};
 use rumormill_core::facts::Citations;
+use rumormill_core::plan::words::SCAFFOLDING;
 use rumormill_core::trace::{Event, EventId, Kind, LABEL, TCP_CONTROL};
 use rumormill_core::view::ROLE;
 
@@ -27,9 +28,6 @@ const STEPS_MAX: usize = 12;
 
 /// Each causal chain takes several scans, so in a trace with more events than this, only the violation's is computed.
 const SHORT_TRACE: u64 = 1_000_000;
-
-/// The names of the plan's entries that are no faults.
-const SCAFFOLDING: [&str; 5] = ["wait", "await_ready", "file_system", "event_limit", "shared_start"];
 
 /// The parts of a trace that explain a violation.
 #[derive(Default)]

@@ -10,8 +10,19 @@ use crate::linux::socket::{Control, integer, interfaces};
 use crate::linux::time::Clock;
 use crate::net::{Datagram, Marks, SocketId};
 
+/// Both an option and a control message: see udp(7).
+const SEGMENT: (i32, i32) = (libc::IPPROTO_UDP, libc::UDP_SEGMENT);
+
+/// Returns the size of the datagrams into which a send is cut, or 0.
+pub fn segment_bytes(kernel: &Kernel, file: File, control: &[Control]) -> Result<usize> {
+    match control.iter().rfind(|message| message.key == SEGMENT) {
+        Some(message) => abi::parse::<u16>(&message.data).map(usize::from),
+        None => Ok(kernel.option::<u16>(file.id, SEGMENT).unwrap_or(0).into()),
+    }
+}
+
 /// Returns the fields of a datagram's header, from the socket's options and the sender's control messages.
-pub fn marks(kernel: &Kernel, file: File, to: Option<SocketAddr>, control: &[Control]) -> Result<Marks> {
+pub fn marks(kernel: &mut Kernel, file: File, to: Option<SocketAddr>, control: &[Control]) -> Result<Marks> {
     let is_multicast = to.is_some_and(|to| to.ip().is_multicast());
     let (level, hops, class) = match to {
         Some(SocketAddr::V6(_)) if is_multicast => (IPPROTO_IPV6, libc::IPV6_MULTICAST_HOPS, libc::IPV6_TCLASS),
@@ -33,7 +44,11 @@ pub fn marks(kernel: &Kernel, file: File, to: Option<SocketAddr>, control: &[Con
             (IPPROTO_IP, libc::IP_TOS) | (IPPROTO_IPV6, libc::IPV6_TCLASS) => &mut marks.traffic_class,
             // A host has only one address from which it can reach each destination.
             (IPPROTO_IP, libc::IP_PKTINFO) | (IPPROTO_IPV6, libc::IPV6_PKTINFO) => continue,
-            _ => return Err(EINVAL.into()),
+            SEGMENT => continue,
+            (level, kind) => {
+                kernel.omit(format!("declined the control message {kind} of level {level}"));
+                return Err(EINVAL.into());
+            }
         };
         match data[..] {
             // -1 stands for the default.

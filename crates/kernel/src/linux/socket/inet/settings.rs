@@ -62,8 +62,10 @@ fn set_tuning(tuning: &mut Tuning, key: OptionKey, value: &[u8], number: u32) ->
     match key {
         (SOL_SOCKET, libc::SO_REUSEPORT) => tuning.reuses_port = is_set,
         (SOL_SOCKET, libc::SO_BROADCAST) => tuning.may_broadcast = is_set,
-        (SOL_SOCKET, libc::SO_SNDBUF) => tuning.send_buffer = number as usize,
-        (SOL_SOCKET, libc::SO_RCVBUF) => tuning.receive_buffer = number as usize,
+        (SOL_SOCKET, libc::SO_SNDBUF) => (tuning.send_buffer, tuning.grows_send_buffer) = (number as usize, false),
+        (SOL_SOCKET, libc::SO_RCVBUF) => {
+            (tuning.receive_buffer, tuning.grows_receive_buffer) = (number as usize, false)
+        }
         (SOL_SOCKET, libc::SO_RCVLOWAT) => tuning.low_water = number.max(1) as usize,
         (IPPROTO_TCP, libc::TCP_CORK) | (IPPROTO_UDP, libc::UDP_CORK) => {
             tuning.is_corked = is_set;

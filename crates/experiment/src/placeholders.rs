@@ -1,0 +1,61 @@
+//! Warns of a placeholder that is probably misspelt. It is no error, since braces can belong to a script.
+
+use std::collections::BTreeSet;
+
+use rumormill_core::plan::{Fault, Plan};
+use serde_json::Value;
+
+use crate::problem::edit_distance;
+use crate::{Parameter, Program, ProgramKind};
+
+/// The placeholders that every host has, besides the experiment's parameters.
+const BUILT_IN: [&str; 4] = ["host", "host_number", "address", "folder"];
+
+pub(crate) fn warnings(program: &Program, plan: &Plan, parameters: &[Parameter]) -> Vec<String> {
+    let mut texts = Vec::new();
+    let hosts = program.arguments.get("hosts").and_then(Value::as_array).into_iter().flatten();
+    for host in hosts.filter(|host| program.kind == ProgramKind::Servers && host["from_compose"] != true) {
+        collect_texts(host, &mut texts);
+    }
+    for timed in plan.faults.iter().filter(|_| program.kind == ProgramKind::Servers) {
+        match &timed.fault {
+            Fault::SetCommand { command, .. } => texts.extend(command.iter().map(String::as_str)),
+            Fault::Request { text, .. } => texts.push(text),
+            _ => {}
+        }
+    }
+    let known = Vec::from_iter(BUILT_IN.into_iter().chain(parameters.iter().map(|parameter| &*parameter.name)));
+    let typed = BTreeSet::from_iter(texts.into_iter().flat_map(names_in_braces).filter(|name| !known.contains(name)));
+    let warning = |typed: &str| {
+        let meant = known.iter().find(|name| is_slip(typed, name))?;
+        Some(format!("{{{typed}}} is no placeholder, and is passed on as it is; did you mean {{{meant}}}?"))
+    };
+    typed.into_iter().filter_map(warning).collect()
+}
+
+fn collect_texts<'a>(value: &'a Value, texts: &mut Vec<&'a str>) {
+    match value {
+        Value::String(text) => texts.push(text),
+        Value::Array(items) => items.iter().for_each(|item| collect_texts(item, texts)),
+        Value::Object(fields) => fields.values().for_each(|field| collect_texts(field, texts)),
+        _ => {}
+    }
+}
+
+/// Returns the names in `{name}` and `{name:..}`, but not those in a shell's `${name}`.
+fn names_in_braces(text: &str) -> impl Iterator<Item = &str> {
+    text.match_indices('{').filter(|(start, _)| !text[..*start].ends_with('$')).filter_map(|(start, _)| {
+        let rest = &text[start + 1..];
+        let end = rest.find(|letter: char| !letter.is_ascii_alphanumeric() && !"_-".contains(letter))?;
+        rest[end..].starts_with(['}', ':']).then(|| &rest[..end])
+    })
+}
+
+/// Whether one wrong letter, or two swapped ones, explain the difference. More would take `{port}` for `{host}`.
+fn is_slip(typed: &str, name: &str) -> bool {
+    const LETTERS_MIN: usize = 3;
+    let letters = |word: &str| BTreeSet::from_iter(word.bytes());
+    let typed = typed.to_ascii_lowercase();
+    let distance = edit_distance(&typed, name);
+    typed.len() >= LETTERS_MIN && (distance <= 1 || distance == 2 && letters(&typed) == letters(name))
+}

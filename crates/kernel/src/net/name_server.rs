@@ -1,0 +1,52 @@
+//! The name server of each host, for programs that do not read `/etc/hosts`. It is at the address of Docker's.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+
+use simple_dns::rdata::{PTR, RData};
+use simple_dns::{CLASS, Name, Packet, PacketFlag, QTYPE, RCODE, ResourceRecord, TYPE};
+
+use super::Network;
+
+/// Where it listens, for UDP only.
+pub const NAME_SERVER: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(127, 0, 0, 11)), 53);
+
+/// The lifetime of Docker's answers, in seconds.
+const TIME_TO_LIVE: u32 = 600;
+
+/// Returns the address that a name such as `1.0.0.10.in-addr.arpa` stands for (RFC 1035, section 3.5).
+fn reversed_address(name: &str) -> Option<IpAddr> {
+    let reversed: Ipv4Addr = name.strip_suffix(".in-addr.arpa")?.parse().ok()?;
+    Some(Ipv4Addr::from_bits(reversed.to_bits().swap_bytes()).into())
+}
+
+impl Network {
+    /// Returns the reply to a query, unless that is unreadable. Like Docker's, it has addresses in a random order.
+    pub(super) fn answer_query(&mut self, query: &[u8]) -> Option<Vec<u8>> {
+        let mut reply = Packet::parse(query).ok()?.into_reply();
+        let question = reply.questions.first()?.clone();
+        let asked = question.qname.to_string().to_ascii_lowercase();
+        let address = reversed_address(&asked);
+        let is_meant = |(known, name): &&(IpAddr, String)| name.eq_ignore_ascii_case(&asked) || address == Some(*known);
+        let known = Vec::from_iter(self.names.iter().filter(is_meant));
+        let record = |(known, name): &&(IpAddr, String)| match (question.qtype, known, address) {
+            (QTYPE::TYPE(TYPE::PTR), _, Some(_)) => Some(RData::PTR(PTR(Name::new_unchecked(name).into_owned()))),
+            (QTYPE::TYPE(TYPE::A) | QTYPE::ANY, IpAddr::V4(known), None) => Some(RData::A((*known).into())),
+            (QTYPE::TYPE(TYPE::AAAA) | QTYPE::ANY, IpAddr::V6(known), None) => Some(RData::AAAA((*known).into())),
+            _ => None,
+        };
+        let mut records = Vec::from_iter(known.iter().filter_map(record));
+        // An address has one name, and its others are aliases.
+        if address.is_some() {
+            records.truncate(1);
+        }
+        self.rng.shuffle(&mut records);
+        let answer = |data| ResourceRecord::new(question.qname.clone(), CLASS::IN, TIME_TO_LIVE, data);
+        reply.answers = records.into_iter().map(answer).collect();
+        reply.additional_records.clear();
+        reply.set_flags(PacketFlag::RECURSION_AVAILABLE);
+        if known.is_empty() {
+            *reply.rcode_mut() = RCODE::NameError;
+        }
+        reply.build_bytes_vec_compressed().ok()
+    }
+}

@@ -1,0 +1,30 @@
+//! Mistakes in experiments of servers.
+
+use super::{rumormill, write};
+use crate::support::folder;
+
+#[test]
+fn a_command_that_outlasts_the_limit_is_an_error() {
+    let folder = folder();
+    write(folder.path(), "[host('a', ['sleep', '999'])]", "at('1s', run_command('a', ['sleep', '999']))");
+    for command in ["run t.star --no-record", "explore t.star --seeds 1..2"] {
+        rumormill(folder.path(), command).expect(2).expect_stderr(&["still running at the time limit", "targets_met"]);
+    }
+}
+
+#[test]
+fn a_run_that_only_gets_ready_is_inconclusive() {
+    let folder = folder();
+    write(folder.path(), "[host('a', sh('sleep 1; echo up; sleep 99'), ready = 'up')]", "");
+    rumormill(folder.path(), "run t.star --no-record").expect(3).expect_stdout(&["as soon as its hosts were ready"]);
+}
+
+#[test]
+fn only_a_placeholder_that_is_probably_misspelt_gets_a_warning() {
+    let folder = folder();
+    write(folder.path(), "[host('a', ['echo', '{adress}', '{hots}', '{port}', '${hosts}'])]", "at('1s', wait())");
+    let output = rumormill(folder.path(), "run t.star").expect(0);
+    assert_eq!(output.err.matches("is no placeholder").count(), 2, "{output:#?}");
+    output.expect_stderr(&["{adress}", "did you mean {address}?", "did you mean {host}?"]);
+    rumormill(folder.path(), "logs latest").expect(0).expect_stdout(&["{adress} {hots} {port}"]);
+}
