@@ -52,6 +52,12 @@ fn a_saved_failure_still_strikes_at_its_site() {
 }
 
 #[test]
+fn a_saved_failure_of_format_2_still_cuts_the_power_after_a_fresh_first_start() {
+    let directory = fixture::unpack("hosts-2.tar.gz");
+    assert_still_fails(directory.path(), "first-id-seed-1", "no_error", "--sync=yes");
+}
+
+#[test]
 fn the_arguments_that_name_and_start_hosts_are_accepted() {
     let file = fixture::path("servers-2.star");
     let logs = run(folder().path(), ["logs", file.to_str().unwrap()]).expect(0);

@@ -1,4 +1,4 @@
-"""What programs expect of the network. Run as `network.py DEED` beside a host named peer that runs `network.py echo`."""
+"""What programs expect of the network. Run as `network.py DEED`, beside a host named peer with the deed `echo`."""
 
 import errno
 import socket

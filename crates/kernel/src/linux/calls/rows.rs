@@ -184,7 +184,7 @@ pub(super) static ROWS: &[Row] = rows! {
     SYS_faccessat2 => whole!(status::sys_faccessat2),
 
     // Sockets
-    SYS_socket => partial!(connections::sys_socket, "TCP, UDP, Unix sockets and `NETLINK_ROUTE`"),
+    SYS_socket => partial!(connections::sys_socket, "TCP, UDP, ICMP, Unix sockets and `NETLINK_ROUTE`"),
     SYS_connect => whole!(connections::sys_connect),
     SYS_accept => whole!(connections::sys_accept),
     SYS_shutdown => whole!(connections::sys_shutdown),
