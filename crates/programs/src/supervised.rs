@@ -8,11 +8,11 @@ use rumormill_core::coverage::Coverage;
 use rumormill_core::plan::Plan;
 use rumormill_core::property::Property;
 use rumormill_core::{Duration, ParameterError, Parameters, Wire};
-use rumormill_supervisor::Deployment;
 pub use rumormill_supervisor::{
-    Code, Config, Environment, Message, OpenImage, Reaction, Request, Seen, Stimulus, Supervised, SwitchPoint, Timer,
+    Code, Config, Environment, Message, OpenImage, Reaction, Seen, Stimulus, Supervised, SwitchPoint, Timer,
     await_last_entry, await_ready, inquire, share_start,
 };
+use rumormill_supervisor::{Deployment, Request as Current};
 use serde_json::Value;
 
 use crate::lock_step::{self, packets::packet_of};
@@ -23,6 +23,21 @@ use crate::{Packet, maelstrom};
 pub fn decode_packet(bytes: &[u8]) -> Option<Packet> {
     let of_lock_step = || packet_of(&lock_step::Message::decode(bytes).ok()?);
     Message::decode(bytes).map_or_else(|_| of_lock_step(), Message::into_packet)
+}
+
+/// Deprecated: use [`rumormill_supervisor::Request`], which has these and later ones. Released programs match all of these.
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[repr(i32)]
+#[allow(missing_docs, reason = "see rumormill_supervisor::Request")]
+pub enum Request {
+    Report = Current::Report as i32,
+    Note = Current::Note as i32,
+    FaultPoint = Current::FaultPoint as i32,
+    Fail = Current::Fail as i32,
+    Refuse = Current::Refuse as i32,
+    Prepared = Current::Prepared as i32,
+    Order = Current::Order as i32,
+    OrderOrIdle = Current::OrderOrIdle as i32,
 }
 
 /// Deprecated: use [`Deployment`], which documents these methods, and [`maelstrom::deploy`].

@@ -18,7 +18,7 @@ mod supervision;
 use std::time::Duration;
 
 use rumormill_tokio::plan::{Fault, Latency, Peers};
-use rumormill_tokio::{Cluster, Failure, Setup, Summary};
+use rumormill_tokio::{Cluster, Failure, Setup};
 
 const fn ms(milliseconds: u64) -> Duration {
     Duration::from_millis(milliseconds)
@@ -48,7 +48,7 @@ fn fails(parts: &[&str], setup: Setup) -> String {
 }
 
 #[track_caller]
-fn failure_with(parts: &[&str], result: Result<Summary, Failure>) -> String {
+fn failure_with(parts: &[&str], result: Result<impl std::fmt::Debug, Failure>) -> String {
     let text = result.unwrap_err().to_string();
     assert!(parts.iter().all(|part| text.contains(part)), "expected {parts:?} in:\n{text}");
     text

@@ -87,7 +87,7 @@ impl Verdict {
         let names: Vec<String> = operations.iter().copied().filter_map(name).collect();
         let list = if names.is_empty() { String::new() } else { format!(" (operations {})", names.join(", ")) };
         let cited = operations.into_iter().filter_map(id_in_trace);
-        Err(Complaint::anomaly(&pattern.to_string(), cited, format!("{pattern}: {text}{list}")))
+        Err(Complaint::anomaly(pattern, cited, format!("{pattern}: {text}{list}")))
     }
 
     /// Creates a violation whose witness is these operations.

@@ -28,6 +28,7 @@ const REQUESTS_MAX: u32 = 100_000;
 /// A request, with its descriptor.
 #[derive(Clone, Copy, PartialEq, Eq)]
 #[repr(i32)]
+#[non_exhaustive]
 pub enum Request {
     /// Writes a text for the protocol that hosts the program.
     Report = 0x7fff_0000,

@@ -63,3 +63,15 @@ fn read(path: &str, path_in_host: &str) -> Option<Vec<Function>> {
     };
     Some(table.chunks(2).filter_map(function).collect())
 }
+
+/// Returns the name of the function that has an offset of its file. The table for unwinding lacks those of Go.
+pub fn name_at(path: &str, offset: u64) -> Option<String> {
+    let bytes = std::fs::read(path).ok()?;
+    let file = object::File::parse(&*bytes).ok()?;
+    let text = file.section_by_name(".text")?;
+    let (text_offset, _) = text.file_range()?;
+    let address = text.address() + offset.checked_sub(text_offset)?;
+    let mut symbols = file.symbols().chain(file.dynamic_symbols());
+    let symbol = symbols.find(|symbol| (symbol.address()..symbol.address() + symbol.size()).contains(&address))?;
+    symbol.name().ok().map(String::from)
+}

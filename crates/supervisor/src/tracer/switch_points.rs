@@ -15,7 +15,7 @@ use rumormill_kernel::linux::{Step, Tid};
 
 use super::guards::Guard;
 use super::spin::Found;
-use super::{RealId, Tracees, regions};
+use super::{RealId, Tracees, functions, regions};
 
 /// The instruction `int3`.
 const BREAKPOINT: u8 = 0xcc;
@@ -132,12 +132,11 @@ impl Tracees {
             return format!("{address:#x}");
         };
         let offset = address - region.range.start + region.offset;
-        let functions = self.tools.functions.of(&region.path, self.root());
-        let function =
-            functions.iter().filter(|function| function.offset <= offset).max_by_key(|function| function.offset);
-        match function {
-            Some(function) => format!("{address:#x}, in the function {}", function.site.object()),
-            None => format!("{address:#x}, in {}", self.root().path_in_host(&region.path)),
+        let path = self.root().path_in_host(&region.path);
+        let name = path.rsplit('/').next().unwrap_or_default();
+        match functions::name_at(&region.path, offset) {
+            Some(function) => format!("{address:#x}, in the function {function} of {name}"),
+            None => format!("{address:#x}, at the offset {offset:#x} of {path}"),
         }
     }
 
