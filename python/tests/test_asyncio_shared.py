@@ -19,13 +19,17 @@ def experiment(tmp_path, monkeypatch):
 def test_a_stream_has_back_pressure_and_arrives_whole_under_network_faults(experiment):
     client = script("""
 reader, writer = await asyncio.open_connection("n1", 7)
+writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 16)
 writer.write(sent := random.randbytes(1_200_000))
 writer.write_eof()
 assert await error_of(asyncio.wait_for(writer.drain(), 1)) is asyncio.TimeoutError
 assert await reader.read() == sent
 """)
     faults = 'at("0s", nemesis("2s", kinds = ["loss", "delay", "duplicate", "partition", "pause"]))'
-    assert explore(experiment(client + ECHO, faults, 2), range(1, 3))["summary"]["dropped"] > 0
+    # The buffers of a server that reads at once would grow to hold everything.
+    late_echo = ECHO.replace("    while data", "    await asyncio.sleep(4)\n    while data")
+    faults += ', at("3500ms", nemesis("1s", kinds = ["loss", "delay", "duplicate", "partition"]))'
+    assert explore(experiment(client + late_echo, faults, 2), range(1, 3))["summary"]["dropped"] > 0
 
 
 def test_sockets_names_and_crashes_look_as_on_linux(experiment):

@@ -19,7 +19,7 @@ fn summary_lists_checked_properties() {
     };
     assert!(explore(&[]).contains("eventual_delivery"));
     let unchecked = run(folder().path(), ["explore", "flood", "--seeds", "1..2", "--check", "none"]).expect(3);
-    assert!(unchecked.out.contains("inconclusive: no property was checked"), "{unchecked:#?}");
+    assert!(unchecked.out.contains("inconclusive: nothing was checked: the run has no property"), "{unchecked:#?}");
 }
 
 #[test]

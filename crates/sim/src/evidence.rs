@@ -53,7 +53,7 @@ impl Inconclusive {
     pub fn without_properties() -> Self {
         Self::new(
             Gap::NoEvidence,
-            "no property was checked. Add --check all, or check = all_properties() to the experiment",
+            "nothing was checked: the run has no property. Add --check all, or check = all_properties() to the experiment",
         )
     }
 

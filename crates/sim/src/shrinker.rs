@@ -6,12 +6,13 @@
 mod assertions;
 mod calls;
 mod coarse;
+mod entries;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use rumormill_core::facts::{HostCommand, Symptom};
-use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Peers, Plan, Timed};
+use rumormill_core::facts::Symptom;
+use rumormill_core::plan::{Conditions, Fault, Latency, Peers, Plan, Timed};
 use rumormill_core::{Instant, Outcome};
 
 use crate::director::Style;
@@ -24,6 +25,7 @@ use crate::search::part::FailedRun;
 use crate::search::subject::{Purpose, advance, guarded, reason, with_grace};
 use crate::search::{Counterexample, Finding, Progress, Search};
 use crate::{Report, Settings, lighter_plans};
+use entries::{has_rates, is_command, is_rate, nemeses, ready_at, restrict, weaker};
 
 /// The maximum number of runs that shrinking tries. With long runs, the event budget is exhausted first.
 pub const SHRINK_TRIES_MAX: u32 = 10_000;
@@ -529,74 +531,4 @@ impl Shrinker<'_> {
             }
         }
     }
-}
-
-/// Returns the time from which a plan waits for its hosts, if it does.
-fn ready_at(plan: &Plan) -> Option<Duration> {
-    plan.faults.iter().find(|timed| matches!(timed.fault, Fault::AwaitReady { .. })).map(|timed| timed.at)
-}
-
-/// Whether an entry runs a command on a host. Those stay: without its backup, even a correct server restores nothing.
-fn is_command(fault: &Fault) -> bool {
-    HostCommand::of(fault).is_some()
-}
-
-fn is_rate(timed: &Timed) -> bool {
-    matches!(timed.fault, Fault::Link { .. } | Fault::Conditions(_))
-}
-
-fn has_rates(plan: &Plan) -> bool {
-    plan.network.conditions != Conditions::default() || plan.faults.iter().any(is_rate)
-}
-
-fn nemeses(plan: &Plan) -> impl Iterator<Item = &Fault> {
-    plan.faults.iter().map(|timed| &timed.fault).filter(|fault| matches!(fault, Fault::Nemesis(_)))
-}
-
-/// Removes nonexistent peers from the plan, and drops faults that are left without a target.
-fn restrict(settings: &mut Settings) {
-    settings.plan.faults.retain_mut(|timed| {
-        let is_nemesis = matches!(timed.fault, Fault::Nemesis(_));
-        timed.fault.peers_mut().into_iter().all(|peers| {
-            let Peers::Numbers(numbers) = peers else { return true };
-            numbers.retain(|&number| number <= settings.peers);
-            is_nemesis || !numbers.is_empty()
-        })
-    });
-}
-
-/// Returns variants of a fault with one peer fewer, half its duration, or an intact disk.
-fn weaker(fault: &Fault, peers: u32) -> Vec<Fault> {
-    let mut variants = Vec::new();
-    let is_fixed =
-        matches!(fault, Fault::Partition { .. } | Fault::Link { .. } | Fault::FinalReads(_) | Fault::AwaitReady { .. });
-    for (place, selection) in fault.peers().into_iter().enumerate().filter(|_| !is_fixed && !is_recovery(fault)) {
-        let numbers = match selection {
-            Peers::Numbers(numbers) if numbers.len() > 1 => numbers.clone(),
-            Peers::All if peers as usize <= NAMED_MAX && !is_input(fault) && peers > 1 => (1..=peers).collect(),
-            _ => continue,
-        };
-        let singles = numbers.iter().map(|&number| vec![number]);
-        let rests = numbers.iter().map(|number| numbers.iter().copied().filter(|other| other != number).collect());
-        for fewer in singles.chain(rests.filter(|_| *selection != Peers::All && numbers.len() > 2)) {
-            let mut variant = fault.clone();
-            *variant.peers_mut()[place] = Peers::Numbers(fewer);
-            variants.push(variant);
-        }
-    }
-    let mut variant = fault.clone();
-    match &mut variant {
-        Fault::Restart { disk, .. } => *disk = DiskFate::Kept,
-        Fault::Intercept {
-            action:
-                Intercept::DelayNext(span)
-                | Intercept::DuplicateNext(span)
-                | Intercept::DropFor(span)
-                | Intercept::HoldFor(span),
-            ..
-        } if *span >= 2 * MILLISECOND => *span = Duration::from_millis(span.as_millis() as u64 / 2),
-        _ => {}
-    }
-    variants.extend(Some(variant).filter(|variant| variant != fault));
-    variants
 }

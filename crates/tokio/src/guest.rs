@@ -123,6 +123,11 @@ pub fn choose<T>(items: &[T]) -> &T {
     &items[RandomState::new().hash_one(()) as usize % items.len()]
 }
 
+/// Whether this host has been [allowed](Cluster::allow_panics) to catch its panics.
+pub(crate) fn may_panic() -> bool {
+    HOST.get().is_some_and(|host| host.may_panic)
+}
+
 /// Routes panics and assertions to the simulator.
 pub(crate) fn install_hooks() {
     let previous = std::panic::take_hook();
@@ -130,7 +135,7 @@ pub(crate) fn install_hooks() {
         let location = panic.location().map(ToString::to_string).unwrap_or_default();
         // The supervisor reads this as it does the report of any runtime, so it must keep the wording of Rust's own.
         let what = format!("panicked at {location}: {}", panic.payload_as_str().unwrap_or("no message"));
-        if HOST.get().is_some_and(|host| host.may_panic) {
+        if may_panic() {
             ask(Service::Note(&what));
             return;
         }

@@ -69,8 +69,9 @@ fn a_reader_that_does_not_read_stops_the_writer() {
             while let Ok(length) = timeout(ms(1000), stream.write(&data)).await {
                 taken += length?;
             }
-            // As on Linux, a socket is writable only while a third of its buffer is free.
-            assert!((213 << 10..=256 << 10).contains(&taken), "the two buffers took {taken}");
+            // The reader's buffer keeps its 128 KiB, and the writer's grows to four times that. As on Linux, a socket is
+            // writable only while a third of its buffer is free.
+            assert!((469 << 10..=640 << 10).contains(&taken), "the two buffers took {taken}");
             stream.write_all(&data).await?;
             assert!((60..62).contains(&start.elapsed().as_secs()));
             Ok(())

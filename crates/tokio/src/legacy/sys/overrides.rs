@@ -123,7 +123,9 @@ unsafe extern "C" fn getaddrinfo(
 /// Notices a panic even if the program has replaced the panic hook, since tokio would catch it.
 #[unsafe(no_mangle)]
 unsafe extern "C-unwind" fn _Unwind_RaiseException(exception: *mut c_void) -> i32 {
-    guest::ask(Service::Fail("panicked; its own panic hook took the message"));
+    if !guest::may_panic() {
+        guest::ask(Service::Fail("panicked; its own panic hook took the message"));
+    }
     // SAFETY: this is the type of the unwinder's function, and the argument is passed on.
     unsafe { original::<unsafe extern "C-unwind" fn(*mut c_void) -> i32>(c"_Unwind_RaiseException")(exception) }
 }
