@@ -496,6 +496,19 @@ def test_one_line_restarts_a_host_whose_main_fails(experiment):
     assert run(experiment(source + '    restart_policy = "on-failure"'))["outcome"] == "completed"
 
 
+@pytest.mark.parametrize("ending", ["sys.exit(1)", "await task"])
+def test_a_host_that_is_restarted_leaves_no_failed_task_behind(experiment, ending):
+    source = script(f"""
+async def connect(): raise ConnectionRefusedError
+if not os.path.exists("begun"):
+    open("begun", "w").close()
+    if "task" in "{ending}": task = asyncio.create_task(connect())
+    await asyncio.sleep(1)
+    {ending}
+""")
+    assert explore(experiment(source + '    restart_policy = "on-failure"'), range(1, 2))["held"] == 1
+
+
 def test_one_line_allows_the_exception_of_a_task(experiment):
     source = script("async def request(): raise KeyError\nasyncio.create_task(request())\nawait asyncio.sleep(1)")
     with pytest.raises(AssertionError, match="allow_task_errors = True"):

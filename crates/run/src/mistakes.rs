@@ -40,6 +40,12 @@ pub(super) fn mistake(experiment: &Experiment, protocol: &dyn Runnable, settings
         let remedy = "let it end sooner, or allow more time with stop = targets_met(within = \"10m\")";
         return Some(Problem::field("experiment", message).next(remedy));
     }
+    let last_entry = settings.plan.faults.iter().map(|timed| timed.at).max().unwrap_or_default();
+    if outcome == Outcome::TimeLimit && protocol.may_have_machines() && last_entry > settings.time_limit {
+        let message = format!("its plan lasts until {}, which is after the time limit of {limit}", span(last_entry));
+        let remedy = "allow more time with stop = targets_met(within = \"10m\")";
+        return Some(Problem::field("experiment", message).next(remedy));
+    }
     (outcome == Outcome::TimeLimit && report.done == 0 && report.targets.is_empty() && !experiment.declares_stop())
         .then(|| {
             let message = format!("it has no stop rule, and no peer is done within {limit}, even without faults");

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::time::Duration;
 
 use rumormill_check::TraceChecker;
 use rumormill_core::explanation::Names;
 use rumormill_core::plan::Timed;
+use rumormill_core::plan::words::span;
 use rumormill_core::property::{Gap, label, labels};
 use serde::{Deserialize, Serialize};
 
@@ -144,6 +146,9 @@ pub(crate) struct Witnessed {
     pub(crate) faults: BTreeMap<String, bool>,
     #[serde(default)]
     pub(crate) stuck: StuckRuns,
+    /// The time of a fault that was planned after the time limit, and that limit.
+    #[serde(default)]
+    pub(crate) late_fault: Option<(Duration, Duration)>,
 }
 
 /// The runs that were given up because their faults had led a thread into a loop without system calls.
@@ -182,6 +187,7 @@ impl Witnessed {
         self.assertions.add(&other.assertions);
         other.faults.into_iter().for_each(|(name, had)| *self.faults.entry(name).or_default() |= had);
         self.unfinished = self.unfinished.take().or(other.unfinished);
+        self.late_fault = self.late_fault.or(other.late_fault);
         self.stuck.count += other.stuck.count;
         self.stuck.first = self.stuck.first.take().or(other.stuck.first);
     }
@@ -224,6 +230,7 @@ pub(crate) fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed
         lack_of_commands(summary),
         assertions,
         lack_of_faults(witnessed),
+        witnessed.late_fault.map(lack_of_time),
         idleness(summary),
     ];
     let mut gaps: Vec<Inconclusive> = gaps.into_iter().flatten().collect();
@@ -305,6 +312,16 @@ fn lack_of_faults(witnessed: &Witnessed) -> Option<Inconclusive> {
     Some(Inconclusive::new(Gap::NoEvidence, &text))
 }
 
+fn lack_of_time((fault, limit): (Duration, Duration)) -> Inconclusive {
+    let text = format!(
+        "a fault is planned at {}, after the time limit of {}, so it never happens. Raise the limit, as in \
+         stop = targets_met(within = \"10m\")",
+        span(fault),
+        span(limit)
+    );
+    Inconclusive::new(Gap::NoEvidence, &text)
+}
+
 fn lack_of_recovery(runs: Runs) -> Option<Inconclusive> {
     let text = if runs.unrecovered > 0 {
         format!(
@@ -356,7 +373,7 @@ fn idleness(summary: &Summary) -> Option<Inconclusive> {
     } else {
         return None;
     };
-    let remedy = "Call done only when a peer has finished its work, or run for a fixed time with \
-                  stop = time_limit(\"10s\") (StopRule::TimeLimit in Rust)";
+    let remedy = "Run for a fixed time with stop = time_limit(\"10s\") (StopRule::TimeLimit in Rust). \
+                  If the peers call done, let them do so only when they have finished their work";
     Some(Inconclusive::new(Gap::Idle, &format!("{cause}. {remedy}")))
 }

@@ -248,7 +248,9 @@ impl Machine {
                 "has run for {timeout:?} {STUCK} {what}. Another thread gets its turn only at a system call, \
                  or in a loop that changes nothing. If it is only slow, raise {setting}"
             )),
-            None => Refusal::Invalid(format!("used {what}, which is not simulated")),
+            None => Refusal::Invalid(format!(
+                "used {what}, which is not simulated. Turn that part of the program off, or replace it in the test"
+            )),
         }
     }
 

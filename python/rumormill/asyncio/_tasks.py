@@ -145,6 +145,8 @@ class Futures:
         known = [*module.get("_scheduled_tasks", module.get("_all_tasks", ()))]
         known += [it() for it in self.of_loops.valuerefs()]
         failed = [it for it in known if getattr(it, "_loop", None) and has_failed(it)]
+        # The loop passes on these two itself, which ends the program.
+        failed = [it for it in failed if not isinstance(it._exception, (SystemExit, KeyboardInterrupt))]
         failed = [it for it in failed if is_task(it) or not is_expected(it._exception)]
         failed += [it for it in list(self.of_executors.values()) if it.done() and not is_handed_over(it)]
         return {id(it): it for it in failed}

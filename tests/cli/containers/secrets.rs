@@ -27,6 +27,8 @@ fn their_names_are_stored_and_their_values_are_masked_and_taken_at_a_replay() {
     found.expect_stdout(&["exited with the code 10", "*** *** *** *** visible"]);
     project.run("run failures/compose-seed-1.star").expect(1).expect_stdout(&["exited with the code 10"]);
     project.run("logs latest").expect(0).expect_stdout(&["*** *** *** *** visible"]);
+    let calls = project.run("debug failures/compose-seed-1.star app --strace").expect(0);
+    assert!(calls.out.contains("***") && !calls.out.contains("hush"), "{calls:#?}");
     let search =
         |word| Command::new("grep").args(["-rq", word, "runs", "failures"]).current_dir(project.path()).status();
     assert_eq!(["visible", "hush"].map(|word| search(word).unwrap().code()), [Some(0), Some(1)]);

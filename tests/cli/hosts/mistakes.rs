@@ -13,6 +13,19 @@ fn a_command_that_outlasts_the_limit_is_an_error() {
 }
 
 #[test]
+fn a_fault_after_the_limit_is_neither_a_bug_nor_a_pass() {
+    let folder = folder();
+    write(folder.path(), "[host('a', sh('echo up; sleep 999'), ready = 'up')]", "at('2m', kill(1))");
+    for command in ["run t.star --no-record", "explore t.star --seeds 1..2"] {
+        rumormill(folder.path(), command).expect(2).expect_stderr(&["after the time limit of 60 s", "targets_met"]);
+    }
+    let faults = "at('0s', nemesis('1s', kinds = ['pause'])), at('2m', kill(1))";
+    write(folder.path(), "[host('a', ['sleep', '999'])]", faults);
+    let output = rumormill(folder.path(), "explore t.star --seeds 1..2").expect(3);
+    output.expect_stdout(&["a fault is planned at 2 min, after the time limit of 60 s", "targets_met"]);
+}
+
+#[test]
 fn a_run_that_only_gets_ready_is_inconclusive() {
     let folder = folder();
     write(folder.path(), "[host('a', sh('sleep 1; echo up; sleep 99'), ready = 'up')]", "");

@@ -10,6 +10,7 @@ use rumormill_core::time::nanos;
 use super::{Control, Engine};
 use crate::event::{Layout, Simulable};
 use crate::evidence::{Assessment, Best, Summary, Witnessed, find_gaps};
+use crate::settings::StopRule;
 use crate::shard::activity::{activity_of, is_disturbance, names_of};
 
 fn evidence_of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> impl Iterator<Item = (&'static str, Evidence)> {
@@ -80,6 +81,12 @@ impl Witnessed {
         if let Some(command) = run.shards[0].director.as_ref().and_then(|director| director.unfinished_command()) {
             self.unfinished
                 .get_or_insert_with(|| format!("{command} did not end in a run of seed {}", run.settings.seed));
+        }
+        // Such a run waits for the rest of its plan, so its user expects all of that to happen.
+        if run.shards[0].director.is_some() && run.settings.stop == StopRule::TargetsMet {
+            let limit = run.settings.time_limit;
+            let late = run.settings.plan.faults.iter().find(|it| it.at > limit && is_disturbance(&it.fault));
+            self.late_fault = self.late_fault.or(late.map(|it| (it.at, limit)));
         }
         if let Some((name, why)) = run.shards[0].monitor.as_ref().and_then(|monitor| monitor.undecided.first()) {
             let name = label(name);

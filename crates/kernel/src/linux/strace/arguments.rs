@@ -10,6 +10,7 @@ use libc::{
     SYS_getrandom, SYS_mkdir, SYS_mkdirat, SYS_open, SYS_openat, SYS_pread64, SYS_preadv, SYS_preadv2, SYS_pwrite64,
     SYS_read, SYS_readlink, SYS_readlinkat, SYS_readv, SYS_recvfrom, SYS_recvmsg, SYS_sendto, SYS_umask, SYS_write,
 };
+use rumormill_core::secrets::mask_bytes;
 
 use crate::linux::Call;
 use crate::linux::abi::{AddressV4, AddressV6, Buffer, MessageHeader, Shape, Timespec};
@@ -18,6 +19,9 @@ use crate::linux::vfs::Place;
 
 /// As with `strace -s`: the most bytes of a buffer, and elements of an array.
 const BYTES_MAX: usize = 128;
+
+/// How much of a buffer is searched for secrets.
+const MASKED_BYTES_MAX: usize = 16 << 10;
 const ELEMENTS_MAX: usize = 16;
 
 /// Returns the index of the argument that a call fills. It and those after it are shown when the call returns.
@@ -145,12 +149,15 @@ impl Arguments<'_, '_> {
     }
 
     fn data(&self, address: Address, length: usize) -> Result<String> {
-        let bytes = self.cx.read_array(address, length.min(BYTES_MAX))?;
-        Ok(format!("\"{}\"{}", escaped(&bytes), if length > BYTES_MAX { "..." } else { "" }))
+        // A secret is masked before the cut, which would leave its beginning.
+        let bytes = self.cx.read_array(address, length.min(MASKED_BYTES_MAX))?;
+        let bytes = mask_bytes(&bytes);
+        let shown = &bytes[..bytes.len().min(BYTES_MAX)];
+        Ok(format!("\"{}\"{}", escaped(shown), if bytes.len() > BYTES_MAX { "..." } else { "" }))
     }
 
     fn text(&self, text: Text) -> Result<String> {
-        Ok(format!("\"{}\"", escaped(&self.cx.read_path(text)?)))
+        Ok(format!("\"{}\"", escaped(&mask_bytes(&self.cx.read_path(text)?))))
     }
 
     fn texts(&self, texts: Pointer<Text>) -> Result<String> {
