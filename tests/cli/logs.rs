@@ -17,12 +17,12 @@ fn output_is_escaped_and_merged_with_the_faults() {
     let folder = folder();
     record(
         folder.path(),
-        r"printf '\033[31mpeer 2\n'; sleep 9",
+        r"printf '\033[31mpeer\033[2J 2\n'; sleep 9",
         r#"at("1s", crash(1)), at("2s", restart(1)), at("3s", wait())"#,
     );
     let recorded = run(folder.path(), ["logs", "latest", "db"]).expect(0).out;
     let rows: Vec<&str> = recorded.lines().map(|row| row.split_once(" s  ").unwrap().1).collect();
-    let printed = r"db    | \u001b[31mpeer 2";
+    let printed = r"db    | peer\u001b[2J 2";
     assert_eq!(rows, [printed, "fault ! db crashes", "fault ! db restarts from disk", printed]);
     assert!(recorded.contains("1.000000 s  fault"), "{recorded}");
     assert_eq!(run(folder.path(), ["logs", "t.star", "1"]).expect(0).out, recorded);

@@ -93,7 +93,7 @@ fn a_shared_start_outlasts_the_writes_of_its_setup_and_of_other_seeds() {
     let faults = "at('0s', shared_start('500ms')), at('2s', wait())";
     write(folder.path(), 1, &format!("servers([{host}]), allow = ['idle']"), faults);
     // These seeds have one start. The outcomes of starts get 16 MiB, and so do all others.
-    let search = logged(folder.path(), "debug", &SEARCH.replace("..21", "..3 --snapshot-memory=128MiB")).expect(0);
+    let search = logged(folder.path(), "debug", &SEARCH.replace("..10", "..3 --snapshot-memory=128MiB")).expect(0);
     assert!(search.err.contains("restored a in") && !search.err.contains("ran again"), "{}", search.err);
 }
 
@@ -139,7 +139,7 @@ fn a_search_that_is_killed_while_it_shrinks_leaves_its_failure() {
 fn a_host_without_snapshots_runs_again_and_the_summary_says_why() {
     let folder = folder();
     stateful(folder.path(), "'stays in vfork'");
-    let search = |more: &str| run(folder.path(), SEARCH.replace("..21", more).split(' '));
+    let search = |more: &str| run(folder.path(), SEARCH.replace("..10", more).split(' '));
     search("..3").expect(0).expect_stderr(&["a ran again for lack of a snapshot", "vfork"]);
     stateful(folder.path(), "");
     search("..2 --snapshot-memory=1MiB").expect(0).expect_stderr(&["raise --snapshot-memory"]);
@@ -151,7 +151,7 @@ fn no_snapshot_outlives_an_interrupted_or_killed_search() {
     let folder = folder();
     stateful(folder.path(), "");
     for name in ["INT", "KILL"] {
-        let search = rumormill(folder.path()).args(SEARCH.replace("..21", "..2000").split(' ')).spawn().unwrap();
+        let search = rumormill(folder.path()).args(SEARCH.replace("..10", "..2000").split(' ')).spawn().unwrap();
         // A run has three processes at most.
         let processes = eventually(Duration::from_secs(120), || Some(children(search.id())).filter(|it| it.len() > 8));
         signal(search.id(), name);

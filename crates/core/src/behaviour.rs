@@ -47,6 +47,8 @@ pub enum Behaviour {
     SdkReports,
     /// Time makes changes durable, under the default model. This is the first rule of format 2.
     WriteBack,
+    /// A busy host stands still before a reading of the clock, and not between that and its result.
+    FreshReadings,
 }
 
 /// The behaviours of one run.

@@ -474,6 +474,20 @@ impl Plan {
         if is_lacking { self.with_fault(Duration::ZERO, Fault::Convergence(time)) } else { self }
     }
 
+    /// Returns [`CONVERGENCE`], or the pause that the plan leaves before its final reads if that is longer. Such a pause
+    /// says how long the replicas may need.
+    #[must_use]
+    pub fn default_convergence(&self) -> Duration {
+        let (reads, others): (Vec<_>, Vec<_>) =
+            self.faults.iter().partition(|timed| matches!(timed.fault, Fault::FinalReads(_)));
+        let last_deed = |timed: &Timed| match &timed.fault {
+            Fault::Clients(clients) => timed.at.saturating_add(clients.duration),
+            _ => timed.end(),
+        };
+        let end = others.into_iter().map(last_deed).max().unwrap_or_default();
+        reads.iter().map(|reads| reads.at.saturating_sub(end)).fold(CONVERGENCE, Duration::max)
+    }
+
     /// Returns how long the final reads wait for [convergence](Fault::Convergence), if they do.
     #[must_use]
     pub fn convergence(&self) -> Option<Duration> {

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::{PropertyLine, Runnable};
-use rumormill_core::plan::{CONVERGENCE, Fault, Plan};
+use rumormill_core::plan::{Fault, Plan};
 use rumormill_core::property::Gap;
 use rumormill_sim::StopRule;
 use rumormill_trace::RunFile;
@@ -273,7 +273,8 @@ pub(super) fn complete_plan(plan: &mut Plan, experiment: &Experiment, protocol: 
         plan.allow(&experiment.allowed_gaps());
     }
     if protocol.is_eventual() && !experiment.is_saved_run() {
-        *plan = std::mem::take(plan).with_convergence(CONVERGENCE);
+        let time = plan.default_convergence();
+        *plan = std::mem::take(plan).with_convergence(time);
     }
 }
 

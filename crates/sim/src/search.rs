@@ -304,7 +304,8 @@ impl<'a> Search<'a> {
         let mut settings = Settings { seed, ..(self.settings)(seed) };
         settings.plan.allow(&self.allowed);
         if self.subject.is_eventually_consistent() {
-            settings.plan = settings.plan.with_convergence(rumormill_core::plan::CONVERGENCE);
+            let time = settings.plan.default_convergence();
+            settings.plan = settings.plan.with_convergence(time);
         }
         settings
     }

@@ -43,7 +43,12 @@ static double now(void) {
 static void calibrate(void) {
     double began = now();
     uint64_t first = __rdtsc(), last = first;
-    while (now() - began < 0.002) last = __rdtsc();
+    // The loop is long enough for its host to stand still for being busy, which must not come between the two readings.
+    for (double elapsed = 0; elapsed < 0.1;) {
+        elapsed = now() - began;
+        last = __rdtsc();
+        assert((last - first) / 1e9 - elapsed < 1e-4);
+    }
     double rate = (last - first) / (now() - began);
     sleep(2);
     double seconds = (__rdtsc() - last) / rate;

@@ -80,7 +80,7 @@ serve(call)
 "#;
 
 #[test]
-fn set_full_has_ten_seconds_to_converge_unless_the_final_reads_have_a_time() {
+fn set_full_has_ten_seconds_to_converge_or_the_pause_before_the_final_reads() {
     let folder = folder();
     fs::write(folder.path().join("client.py"), LAGGING_CLIENT).unwrap();
     let simulate = |lag: u32, entry: &str| {

@@ -309,7 +309,12 @@ impl Context<'_> {
                     self.kernel.scheduler.work += 1;
                     self.thread_mut().yields = 0;
                 }
-                self.perform(call)?;
+                if self.would_be_stale(call) {
+                    self.thread_mut().unfinished = Some(Unfinished { call, progress: self.progress });
+                    self.set_state(State::Retrying);
+                } else {
+                    self.perform(call)?;
+                }
             }
             Step::Spawned(new) => {
                 let thread = self.thread().child(self.pid, new.exit_word);

@@ -29,7 +29,7 @@ mod tests {
         let wild = "a<b> & \"c\", 'd'\n;#{}\\ \u{1}é";
         assert_eq!(json(wild), r#""a<b> & \"c\", 'd'\n;#{}\\ \u0001é""#);
         assert_eq!(dot("a\"b\\c\nd"), r#""a\"b\\c d""#);
-        assert_eq!(csv(wild).to_string(), "\"a<b> & \"\"c\"\", 'd'\n;#{}\\ \u{1}é\"");
+        assert_eq!(csv(wild).to_string(), "\"a<b> & \"\"c\"\", 'd'\n;#{}\\ \\u0001é\"");
         assert_eq!(csv("plain text").to_string(), "plain text");
         assert_eq!(line("a\r\nb").to_string(), "a  b");
     }

@@ -6,7 +6,7 @@ use rumormill_core::behaviour::Behaviour;
 
 use super::CALL_CPU_TIME;
 use crate::linux::prelude::*;
-use crate::linux::{CLOCK_READ_MAX, ClockPage, Completion, Step};
+use crate::linux::{CLOCK_READ_MAX, Call, ClockPage, Completion, Step};
 
 /// The most draws that are made in advance.
 const DRAWS_MAX: u64 = 32;
@@ -39,6 +39,12 @@ impl Kernel {
 }
 
 impl Context<'_> {
+    /// Whether this call reads a clock, and the host is about to stand still for being busy. A loop that calibrates the
+    /// cycle counter would otherwise pair a time from before that pause with a count from after it.
+    pub(super) fn would_be_stale(&self, call: Call) -> bool {
+        self.kernel.scheduler.steps_left == 0 && READINGS.contains(&call.0) && self.kernel.has(Behaviour::FreshReadings)
+    }
+
     pub(super) fn resume_with_clocks(&mut self, completion: Completion) -> Step {
         let Some(page) = self.guest.clock_page().filter(|_| self.kernel.has(Behaviour::ClockPage)) else {
             return self.guest.resume(self.tid, completion);
