@@ -28,7 +28,7 @@ async function wall(lab) {
   const set = Object.entries(values).flatMap(([name, value]) => ["--set", `${name}=${value}`]);
   const letters = { completed: "c", "time-limit": "t", violated: "v", failed: "f" };
   for (const seed of new Set([first, ...(full ? [2, 11, 23, 40] : [40])])) {
-    const args = ["run", "flood", ...set, "--seed", String(seed), "--check", "all", "--no-record", "--json"];
+    const args = ["run", "flood", ...set, `--seed=${seed}`, "--check=all", "--no-record", "--json"];
     const { outcome } = await command(args);
     await holds(`seed ${seed} has the same outcome in the CLI: ${outcome}`, async () => {
       return outcomes[seed - 1] === letters[outcome];
