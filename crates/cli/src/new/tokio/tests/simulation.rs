@@ -18,7 +18,7 @@ fn cluster(cluster: &mut Cluster) {
         }
     });
     cluster.property(linearizable::<_, Register>());
-    cluster.seeds = 1..=8;
+    cluster.seeds = 1..=32;
 }
 
 #[test]
