@@ -140,7 +140,7 @@ fn main() {
     let systems = if is_deep { deep_systems() } else { systems() };
     let versions = systems.iter().flat_map(|it| it.bugs.iter().chain(&["none"]).map(move |bug| (it, bug)));
     let wanted: Vec<_> = versions.filter(|(system, bug)| is_wanted(&format!("{}/{bug}", system.name))).collect();
-    assert!(!wanted.is_empty(), "no bug matches {filters:?}; docs/figures.md has their names");
+    assert!(!wanted.is_empty(), "no bug matches {filters:?}; docs/results/figures.md has their names");
     if let Some(seconds) = option("exhaustive") {
         return wanted.into_iter().for_each(|(system, bug)| check_exhaustively(system, bug, seconds));
     }

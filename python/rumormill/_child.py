@@ -1,4 +1,4 @@
-"""The child's side of the lock-step protocol (docs/lock-step.md)."""
+"""The child's side of the lock-step protocol (docs/reference/lock-step.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Makes a program the client of servers in the simulator (docs/servers.md).
+"""Makes a program the client of servers in the simulator (docs/test/servers.md).
 
 The simulator brings its own copy of this module, which therefore imports nothing else of the package.
 """

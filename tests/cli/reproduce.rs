@@ -21,7 +21,7 @@ fn reproductions_are_listed_and_documented() {
         }
         assert!(one["seconds"].as_u64().is_some_and(|seconds| seconds > 0), "{one}");
     }
-    let guide = std::fs::read_to_string(root().join("docs/reproduce.md")).unwrap();
+    let guide = std::fs::read_to_string(root().join("systems/reproduce.md")).unwrap();
     for one in all {
         let name = one["name"].as_str().unwrap();
         assert!(guide.contains(&format!("rumormill reproduce {name}")), "{name} is not in the guide");

@@ -97,7 +97,7 @@ fn explore_without_cargo(new: &Path) -> CommandOutput {
 
 /// Follows the guide "Find a bug in your protocol" in a new crate.
 fn follow_the_guide(new: &Path) {
-    let guide = fs::read_to_string(root().join("docs/find-a-bug.md")).unwrap();
+    let guide = fs::read_to_string(root().join("docs/test/find-a-bug.md")).unwrap();
     let blocks =
         |language| guide.split("```").filter_map(move |block| block.strip_prefix(language)).collect::<String>();
     let test = |source: &str| {

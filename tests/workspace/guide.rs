@@ -12,7 +12,7 @@ fn first_block(markdown: &str) -> String {
 
 #[test]
 fn guide_example_matches_crate_template() {
-    let guide = first_block(&text(Path::new("docs/first-protocol.md")));
+    let guide = first_block(&text(Path::new("docs/test/first-protocol.md")));
     let template = text(Path::new("crates/cli/src/new/template/src/lib.rs"));
     assert!(template.contains(&guide), "rumormill new writes another protocol than the guide explains");
     let lines = guide.lines().filter(|line| !line.trim().is_empty()).count();
@@ -33,7 +33,7 @@ fn guide_index_lists_every_page() {
 fn excerpts_match_their_sources() {
     let words = |code: &str| code.split_whitespace().collect::<Vec<_>>().join(" ");
     let of_tokio = ["tests/template-tokio/simulation.rs", "tests/sdk/tokio/manual.rs"];
-    for (page, files) in [("docs/wrapping.md", &["benches/real-bugs/src/raft.rs"][..]), ("docs/tokio.md", &of_tokio)] {
+    for (page, files) in [("docs/test/wrapping.md", &["benches/real-bugs/src/raft.rs"][..]), ("docs/test/tokio.md", &of_tokio)] {
         let (page, source) = (text(Path::new(page)), files.iter().map(|it| text(Path::new(it))).collect::<String>());
         let excerpts: Vec<&str> = page.split("```rs\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
         assert!(!excerpts.is_empty());

@@ -1,4 +1,4 @@
-//! `cargo xtask bench`: builds the release, and runs the benchmarks behind docs/figures.md beside their peers.
+//! `cargo xtask bench`: builds the release, and runs the benchmarks behind docs/results/figures.md beside their peers.
 
 mod catalogue;
 
@@ -157,7 +157,7 @@ mod tests {
 
     #[test]
     fn the_figures_name_exactly_the_benchmarks_that_exist() {
-        let figures = fs::read_to_string(root().join("docs/figures.md")).unwrap();
+        let figures = fs::read_to_string(root().join("docs/results/figures.md")).unwrap();
         let commands = figures.split("cargo xtask bench ").skip(1);
         let names = commands.filter_map(|rest| rest.split([' ', '\n', '`']).next());
         let documented: BTreeSet<_> = names.filter(|name| name.starts_with(char::is_lowercase)).collect();

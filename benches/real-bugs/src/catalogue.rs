@@ -1,4 +1,4 @@
-//! The known bugs, each with the version and the configuration in which it is searched for. `docs/real-bugs.md`
+//! The known bugs, each with the version and the configuration in which it is searched for. `docs/results/real-bugs.md`
 //! describes them under the same numbers.
 
 use rumormill_core::plan::{FaultKind, Nemesis, Plan};

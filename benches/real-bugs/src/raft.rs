@@ -1,4 +1,4 @@
-//! Wraps [raft-rs](https://docs.rs/raft) as a register with ReadIndex reads. `docs/wrapping.md` explains this file.
+//! Wraps [raft-rs](https://docs.rs/raft) as a register with ReadIndex reads. `docs/test/wrapping.md` explains this file.
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;

@@ -1,7 +1,7 @@
 //! Histories in Jepsen's format, and checkers for Jepsen's models.
 //!
 //! [`History::read`] parses a file, and a [`Checker`] analyzes it. `rumormill check`, `rumormill maelstrom` and
-//! simulations ([`Checker::property`]) all use these checkers. The guide "Checking histories" (`docs/histories.md`)
+//! simulations ([`Checker::property`]) all use these checkers. The guide "Checking histories" (`docs/test/histories.md`)
 //! defines each model and anomaly.
 
 mod checker;

@@ -1,7 +1,7 @@
 //! Reads a Compose file as the hosts of an experiment.
 //!
 //! It follows the [Compose specification](https://compose-spec.io), and Docker Compose where that is silent.
-//! `docs/compose-keys.md` lists the keys that are read, ignored and refused.
+//! `docs/reference/compose-keys.md` lists the keys that are read, ignored and refused.
 
 mod dependencies;
 mod env_file;

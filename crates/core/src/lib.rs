@@ -6,7 +6,7 @@
 //! ([`testing`]).
 //!
 //! This crate uses no I/O, clock, thread or unseeded randomness. The guide "Your first protocol"
-//! (`docs/first-protocol.md`, also the front page of the `rumormill` crate) builds a protocol in sixty lines.
+//! (`docs/test/first-protocol.md`, also the front page of the `rumormill` crate) builds a protocol in sixty lines.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 #[doc(hidden)]

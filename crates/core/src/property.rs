@@ -3,7 +3,7 @@
 //! A protocol declares its properties in [`Launch::properties`](crate::Launch::properties), and an experiment names
 //! those to check. `always`, `never` and `eventually` are the operators of temporal logic (Manna and Pnueli, "The
 //! Temporal Logic of Reactive and Concurrent Systems", 1992), applied to one run. The guide "Properties"
-//! (`docs/properties.md`) shows how to write one.
+//! (`docs/reference/properties.md`) shows how to write one.
 
 use std::fmt;
 use std::sync::Arc;

@@ -40,7 +40,7 @@ impl<'a, P: Protocol> World<'a, P> {
 /// each has its own `Timer` and `Indication`. The enum has the `Request` type of its first role; a role with another
 /// type ignores requests, with a warning. Implement [`Launch`](crate::Launch) for the enum to give each peer its role.
 ///
-/// The guide "Composing protocols" (`docs/composing.md`) has an example.
+/// The guide "Composing protocols" (`docs/reference/composing.md`) has an example.
 #[macro_export]
 macro_rules! roles {
     ($(#[$meta:meta])* $vis:vis enum $name:ident { $($(#[$role_meta:meta])* $role:ident($type:ty)),+ $(,)? }) => {

@@ -1,6 +1,6 @@
 //! Building blocks for a protocol that wraps a sans-I/O library: its storage, and its messages if they lack serde.
 //!
-//! The guide "Wrapping a library" (`docs/wrapping.md`) shows how they fit together.
+//! The guide "Wrapping a library" (`docs/test/wrapping.md`) shows how they fit together.
 
 mod messages;
 mod store;

@@ -3,7 +3,7 @@
 //! [`net`] has the rules for addresses, connections and datagrams, and [`fs`] those for files and power cuts. `linux`
 //! puts both behind the system calls of Linux, and schedules threads. Nothing here does I/O, and an adapter such as
 //! `rumormill-tokio` supplies the program, and joins it to the simulator with `driver`.
-//! `docs/linux.md` describes the model.
+//! `docs/reference/linux.md` describes the model.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

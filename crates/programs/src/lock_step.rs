@@ -1,4 +1,4 @@
-//! The host's side of the lock-step protocol (`docs/lock-step.md`).
+//! The host's side of the lock-step protocol (`docs/reference/lock-step.md`).
 //!
 //! A [`ChildPool`] keeps a pool of child processes. Each run leases one child, which holds the state of all the run's peers.
 //! [`Remote`] is the [`Protocol`](rumormill_core::Protocol) that forwards handler calls to that child. If the child

@@ -1,4 +1,4 @@
-//! A test harness for Maelstrom nodes (<https://github.com/jepsen-io/maelstrom>): see `docs/maelstrom.md`.
+//! A test harness for Maelstrom nodes (<https://github.com/jepsen-io/maelstrom>): see `docs/test/maelstrom.md`.
 //!
 //! One thread polls all nodes, routes their lines, and runs the services, the clients and the nemesis.
 

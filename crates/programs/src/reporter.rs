@@ -1,4 +1,4 @@
-//! Programs with their own sockets, which report what they do in VisualDispersy's line protocol (`docs/programs.md`).
+//! Programs with their own sockets, which report what they do in VisualDispersy's line protocol (`docs/run/programs.md`).
 
 mod launcher;
 pub mod parser;

@@ -1,4 +1,4 @@
-//! Checks every execution of a small case, in a model without time. See `docs/exhaustive.md`.
+//! Checks every execution of a small case, in a model without time. See `docs/run/exhaustive.md`.
 //!
 //! A peer's states, the messages and the properties' own states are interned, so a global state is a short vector of
 //! ids. Handlers and properties run once for each distinct input, and the breadth-first search only combines their results.

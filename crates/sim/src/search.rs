@@ -1,4 +1,4 @@
-//! Searches for a run that violates a property, shrinks it, and explains it. See `docs/find-a-bug.md` for a tutorial.
+//! Searches for a run that violates a property, shrinks it, and explains it. See `docs/test/find-a-bug.md` for a tutorial.
 //!
 //! ```no_run
 //! use rumormill_core::Duration;

@@ -1,4 +1,4 @@
-//! Unmodified Linux programs as deterministic peers: see `docs/servers.md`. Running them needs Linux on x86-64.
+//! Unmodified Linux programs as deterministic peers: see `docs/test/servers.md`. Running them needs Linux on x86-64.
 //!
 //! A `Deployment` says which programs run on which hosts. `Supervised` is one host as a protocol, and its `Role`s say
 //! what it is to the test. It takes each outcome from earlier runs if it can (`reuse`). If not, a supervisor thread

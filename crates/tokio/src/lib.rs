@@ -1,4 +1,4 @@
-//! Tests unmodified tokio code in Rumormill's deterministic simulator. The guide is `docs/tokio.md`.
+//! Tests unmodified tokio code in Rumormill's deterministic simulator. The guide is `docs/test/tokio.md`.
 //!
 //! ```no_run
 //! use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -82,7 +82,7 @@ class Client:
 
     def replicate(self, command: str) -> None:
         confirmations = self.send(command, "WAIT 1 500")
-        # Version 2.14 can answer it twice, and the next command would get that reply: see docs/new-bugs.md.
+        # Version 2.14 can answer it twice, and the next command would get that reply: see docs/results/new-bugs.md.
         del self.streams["master"]
         if not confirmations:
             raise Refused("the replica lags")

@@ -1,4 +1,4 @@
-"""Runs unmodified asyncio programs as peers, each on a simulated Linux host (docs/asyncio.md).
+"""Runs unmodified asyncio programs as peers, each on a simulated Linux host (docs/test/asyncio.md).
 
 Subclass `Host`, and name the file in an experiment: `protocol = python("mine.py", isolate = True)`.
 """

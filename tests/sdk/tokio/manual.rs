@@ -1,4 +1,4 @@
-//! The excerpts of docs/tokio.md that are not the template's.
+//! The excerpts of docs/test/tokio.md that are not the template's.
 
 use std::sync::Arc;
 use std::time::Duration;

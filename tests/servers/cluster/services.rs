@@ -1,4 +1,4 @@
-//! Deploys the store and the ring as in docs/deploy.md, and subjects them to a partition and a power cut.
+//! Deploys the store and the ring as in systems/deploy.md, and subjects them to a partition and a power cut.
 
 use std::fs;
 
@@ -6,7 +6,7 @@ use super::LIMIT;
 use crate::support::hosts::Hosts;
 use crate::support::{CommandOutput, folder, root, within};
 
-const GUIDE: &str = include_str!("../../../docs/deploy.md");
+const GUIDE: &str = include_str!("../../../systems/deploy.md");
 
 /// Returns the guide's line that begins with `start` and contains `text`, with its paths adapted to `host`.
 fn documented(start: &str, text: &str, host: usize) -> String {

@@ -1,5 +1,5 @@
 // The data that the protocol has published up to the cursor: roles, logs, tables, matrices, operations, requests and
-// the default view. docs/traces.md specifies the trace notes that carry it.
+// the default view. docs/debug/traces.md specifies the trace notes that carry it.
 
 import type { Frame, OperationRow, PublishedRow } from "../api/types";
 

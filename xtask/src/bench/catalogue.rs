@@ -1,4 +1,4 @@
-//! The benchmarks, in the order of docs/figures.md.
+//! The benchmarks, in the order of docs/results/figures.md.
 
 use Program::{Bench, LongScript, Script, Search};
 

@@ -315,7 +315,7 @@ impl Monitor for Recorder {
     fn conclude(&mut self) -> Result<(), Complaint> {
         let unreadable = |error: BadInput| {
             Complaint::invalid(format!(
-                "the checker cannot read a reply: {}. Reply as docs/workloads.md shows for this workload",
+                "the checker cannot read a reply: {}. Reply as docs/reference/workloads.md shows for this workload",
                 error.text
             ))
         };

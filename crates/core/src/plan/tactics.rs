@@ -6,7 +6,7 @@ use serde::de::IntoDeserializer;
 use serde::de::value::Error;
 use serde::{Deserialize, Serialize};
 
-/// A kind of aim of a nemesis, or a signal that guides a search. docs/sites.md describes them.
+/// A kind of aim of a nemesis, or a signal that guides a search. docs/reference/sites.md describes them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Tactic {

@@ -3,7 +3,7 @@
 //! A program connects, reports its peers' activity as ASCII records terminated by `;`, and sends END for each peer that
 //! has finished. Once every peer has ended, all clients receive `OK` and the run is over; the next connection starts a
 //! new run. A client that disconnects without END does not block the others: its peers count as crashed.
-//! `docs/programs.md` describes the protocol for client authors.
+//! `docs/run/programs.md` describes the protocol for client authors.
 
 mod listen;
 mod live_session;

@@ -1,4 +1,4 @@
-//! One row for each system call of Linux 6.1. `docs/system-calls.md` is generated from it.
+//! One row for each system call of Linux 6.1. `docs/reference/system-calls.md` is generated from it.
 
 #![allow(non_upper_case_globals, reason = "the names are libc's")]
 

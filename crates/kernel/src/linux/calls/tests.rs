@@ -2,7 +2,7 @@
 
 use super::{ROWS, Support};
 
-const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/system-calls.md");
+const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/system-calls.md");
 
 const INTRODUCTION: &str = "# System calls
 
@@ -58,7 +58,7 @@ fn the_manual_lists_the_table() {
         std::fs::write(PATH, page()).unwrap();
     }
     let is_current = std::fs::read_to_string(PATH).unwrap() == page();
-    assert!(is_current, "docs/system-calls.md is out of date; run this test with RUMORMILL_UPDATE_MANUAL=1");
+    assert!(is_current, "docs/reference/system-calls.md is out of date; run this test with RUMORMILL_UPDATE_MANUAL=1");
 }
 
 #[test]
