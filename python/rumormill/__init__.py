@@ -82,6 +82,8 @@ class Roles(Protocol):
     """A protocol whose peers are of different classes. It has no handlers, but may have a workload and properties.
 
     A property or a coverage item sees the peers of the role that declares it. One of this class sees all honest peers.
+    Honest roles that inherit from a role count as that role. Names of properties must differ between the classes.
+    A role without `on_request` ignores requests.
     """
 
     roles: ClassVar[Sequence[type[Protocol]]] = ()
@@ -185,6 +187,7 @@ class Context:
         """Sends a dataclass, a JSON value, an enum, a set or bytes, nested in any way.
 
         Its kind in the trace is the name of its dataclass, its "type", its first item, or the string itself.
+        A plain dict must not have a single key that begins with "py:", because such a key marks an encoded type.
         """
         if not isinstance(to, int):
             raise TypeError(f"expected a peer's number, not {to!r}")
@@ -390,7 +393,11 @@ def _printable(text: str) -> str:
 
 @dataclass(frozen=True)
 class Property:
-    """A condition that must hold in every run. Its check returns a bool, or consists of assertions."""
+    """A condition that must hold in every run. Its check returns a bool, or consists of assertions.
+
+    From a check that can return a value, None is a violation, because it means a forgotten `return`. A check that
+    returns False is called once more to explain the violation, so it should not change any state.
+    """
 
     check: Callable[..., bool | None]
     at_end: bool

@@ -1,4 +1,8 @@
 //! Writes the packets between simulated hosts as a pcapng file. A trace has no whole payloads, so the run is repeated.
+//!
+//! The capture has TCP, UDP and ICMP's "port unreachable", over IPv4 and IPv6. Virtual times count from 1970, and a
+//! multicast appears once for each receiver. A segment has up to 16 KiB, as with segmentation offload. Sequence
+//! numbers, windows and checksums are derived from the simulated connection.
 
 use std::io::{self, BufWriter, Write};
 use std::net::IpAddr;

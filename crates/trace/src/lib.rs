@@ -11,7 +11,7 @@
 //! To write a run, pass its events to a [`Recorder`]. To read one, start with [`Run::open`]; its methods iterate over
 //! the events and answer queries such as causal cones and pattern searches. [`Summary`] and [`Metrics`] aggregate a
 //! run, [`compare()`] finds where two runs diverge, and [`export()`] converts a run for other tools. The format is
-//! described in `docs/debug/traces.md`.
+//! described in this crate's `FORMAT.md`.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod batch;

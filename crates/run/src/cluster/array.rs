@@ -2,6 +2,9 @@
 //!
 //! The folder contains `job.json` and copies of this executable and the job's files. `shards/` holds each shard's log,
 //! progress and result. Images are in `images/` beside the folder, where later jobs find them.
+//!
+//! The default number of shards is halved until it fits `MaxArraySize` and the user's limit of submitted jobs. The
+//! submitter waits through an outage of the controller. After an error, finished shards stay in the folder.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,4 +1,9 @@
 //! Opens a saved counterexample as an experiment, and finds its protocol.
+//!
+//! The protocol of a saved `.json` file is the first of these: the registered Rust type in its field `protocol`; the
+//! test in its field `test`, built with default features; the protocol of the `.star` file with the same name; the
+//! protocol or experiment that `protocol` names, or else the file's name before `-seed-`; the only known protocol that
+//! has the violated property and accepts the parameters. The last two also look in `../experiments`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,8 @@
 //! Time series of a run: rates, levels, progress and latencies.
+//!
+//! A run is divided into at most 2,400 equal intervals. A rate is the mean over its interval, so rates times interval
+//! lengths add up to the exact event counts. Latencies exclude lost and in-flight messages, and their quantiles are
+//! exact to three digits.
 
 mod kinds;
 mod latency;
