@@ -2,7 +2,7 @@
 //!
 //! [`History::read`] parses a file, and a [`Checker`] analyzes it. `rumormill check`, `rumormill maelstrom` and
 //! simulations ([`Checker::property`]) all use these checkers. The guide "Checking histories" (`docs/test/histories.md`)
-//! defines each model and anomaly.
+//! describes each model.
 
 mod checker;
 mod counter_and_bank;

@@ -2,6 +2,9 @@
 //!
 //! It follows the [Compose specification](https://compose-spec.io), and Docker Compose where that is silent.
 //! `docs/reference/compose-keys.md` lists the keys that are read, ignored and refused.
+//!
+//! Unlike in Compose, unquoted dates and octal escapes in env files stay as written. If any service has an
+//! `ipv4_address`, the subnet's broadcast address does not work, and packet captures show `10.0.0.N`.
 
 mod dependencies;
 mod env_file;

@@ -2,6 +2,8 @@
 //!
 //! The formats are those of the OCI Image Format Specification 1.1 and of `docker save`. The cache stores the contents
 //! of files under numbers, and their names in an index. No path or link in an archive ever becomes a real path.
+//!
+//! Digests must be SHA-256, and sparse files in the PAX format are refused.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

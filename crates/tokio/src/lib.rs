@@ -21,6 +21,18 @@
 //! ```
 //!
 //! Use this crate only as a development dependency: it replaces some of libc's functions in the executable.
+//!
+//! # Describing the cluster
+//!
+//! The function that describes the cluster runs again in the process from which the hosts are forked. It sees the
+//! test's folder and environment, so it can read or generate a certificate and move that into the hosts. If it writes
+//! a file, or leaves a thread or an open file behind, each host calls it separately, and the summary says so.
+//!
+//! # Scheduling
+//!
+//! As on a real machine, tokio's LIFO slot keeps a task on the worker that has just spawned or woken it. The operations
+//! of `Cluster::clients` run on one thread, and do not race. If code relies on a current-thread runtime, build that
+//! runtime in a `Cluster::process`.
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu", not(target_feature = "crt-static"))))]
 compile_error!(

@@ -1,4 +1,16 @@
-"""Keeps the properties that run outside the hosts from taking the real machine for the simulated one."""
+"""Keeps the properties that run outside the hosts from taking the real machine for the simulated one.
+
+Such a property gets `time.time()` from the host that ran last. The search ends with an error if the property reads a
+file or `datetime.now()`, uses an object that was not copied, or reads a global variable that may differ in a host.
+
+The following can give a wrong value without an error, so check them with `always_each`:
+
+- the state of the standard library or an extension module, such as `os.environ`;
+- a variable whose name is computed, that is added to a module or class from elsewhere, or that is a method's default
+  argument;
+- `type()` or the text of an object that was not copied;
+- the identity of an object across two states, or of one inside a global collection.
+"""
 
 from __future__ import annotations
 

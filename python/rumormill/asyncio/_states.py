@@ -1,4 +1,8 @@
-"""Copies a host's attributes to the process in which properties can see all hosts."""
+"""Copies a host's attributes to the process in which properties can see all hosts.
+
+Tasks, sockets, locks, lambdas and Cython objects are not copied. Neither is an object that is rebuilt from one, such
+as a `SortedKeyList` whose key is a lambda; a named function avoids that.
+"""
 
 from __future__ import annotations
 

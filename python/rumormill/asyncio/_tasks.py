@@ -2,6 +2,10 @@
 
 The program may yet await one. So the run goes on until it has, or until `GRACE_SECONDS` have passed. A crash leaves
 that open, so a search is inconclusive unless some run awaits a failure of the same origin.
+
+If the program cancels a failed task, an exception that was raised on purpose is discarded, but not a failed `assert`
+or a mistake such as a missing key. An executor's job is not examined if it fails after it was cancelled, or if
+`Executor.map` has raised another job's exception.
 """
 
 from __future__ import annotations

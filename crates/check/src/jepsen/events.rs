@@ -1,4 +1,11 @@
 //! Pairs a file's events into operations, and reports any input that is ignored.
+//!
+//! `f` defaults to `txn`. If no event has a `process`, operations must not overlap. Transactions may consist of
+//! completions alone, but then have no real-time order.
+//!
+//! A successful operation has the value of its completion. An update keeps the value of its invocation if the
+//! completion only acknowledges it with nil, `true` or `ok`. A read without a `value` has read nil, unless its
+//! completion has an unknown field instead.
 
 use serde::Serialize;
 

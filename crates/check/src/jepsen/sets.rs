@@ -1,4 +1,8 @@
 //! Checks grow-only sets: every acknowledged element must be present, and every present element must have been added.
+//!
+//! A history without a successful final read is undecided. A read is final if it begins after every addition has begun
+//! and every successful one has completed. For `set-full` it must also be its process's last read, or have `final?` if
+//! any such read does.
 
 use std::collections::BTreeMap;
 
