@@ -2,6 +2,10 @@
 //!
 //! A candidate is accepted only if it fails in the same way, recovers from every fault that the original recovers from,
 //! and is still live without faults. This ensures that the shrunk run passes once the protocol is fixed.
+//!
+//! Failing in the same way means that an anomaly keeps its name, a panic its source location, and a server its signal
+//! or exit code and the place that its crash report names. If fewer peers fail even without faults, all peers stay.
+//! A liveness failure keeps the times of its operations and recoveries.
 
 mod assertions;
 mod calls;

@@ -1,5 +1,12 @@
 //! Aims a nemesis's faults at the [sites](rumormill_core::plan::SiteSet) of servers: draws a few
 //! [campaigns](super::campaign), and plans the crashes that follow their strikes.
+//!
+//! A stall and a slow thread are the change points of PCT (Burckhardt et al., ASPLOS 2010). Unlike there, they last
+//! for a time, because a server's other threads mostly wait for packets and timers, and cannot overtake at once.
+//!
+//! After a failed sync, the server often stops gracefully and then loses power. It believes that everything is on its
+//! disk, and so repairs nothing from its log. Some runs end with a power cut of all servers, which shows what their
+//! disks really hold.
 
 mod bridge;
 mod lone;

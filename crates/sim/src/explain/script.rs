@@ -3,6 +3,9 @@
 //!
 //! Every replay is a valid execution: it delivers only messages that it has sent, and never fires a timer early. If
 //! links have sessions, it skips no message of a session and then delivers a later one.
+//!
+//! Timers may fire late, and a step may receive another message of the same kind from the same sender. A protocol
+//! whose safety depends on punctual timers can therefore fail in a replay for another reason than in the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,7 @@
 //! The jobs of a search: a seed's own run, a run with correlated faults, and branches from a point of an earlier run.
+//!
+//! Except for servers, most branches end before liveness is checked, unless their history is already invalid. A branch
+//! clones the state if the protocol is `Clone`, and replays the run otherwise.
 
 use std::ops::Range;
 use std::sync::Arc;
