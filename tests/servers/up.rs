@@ -184,3 +184,11 @@ fn a_killed_process_is_restarted() {
     let mut client = eventually(Duration::from_secs(20), || Client::connect(&store.redis(0)).ok()).unwrap();
     assert_eq!((client.ask(&["SET", "a", "1"]), client.ask(&["GET", "a"])), ("+OK".into(), "1".into()));
 }
+
+#[test]
+fn replicas_that_are_always_overloaded_accept_no_write() {
+    let folder = folder();
+    let store = Store::up(folder.path(), &["--overload", "1"]);
+    let reply = Client::to(&store.redis(0)).ask(&["SET", "kept", "no"]);
+    assert!(reply.starts_with('-') && reply.contains("busy"), "{reply}");
+}

@@ -45,3 +45,13 @@ fn node_shares_content_that_it_downloaded() {
     let unshared = "00".repeat(32);
     fourth.run_json(&["get", &unshared, "--output", "five"]).expect(1).expect_stderr(&["no reachable node shares it"]);
 }
+
+#[test]
+fn a_node_gives_others_its_advertised_address() {
+    let folder = folder();
+    let forwarded = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    let address = forwarded.local_addr().unwrap().to_string();
+    let node = Node::start(folder.path(), &["--dir", "node", "--advertise", &address]);
+    assert!(node.address().ends_with(&address), "{}", node.line);
+    node.run(&["peers"]).expect(0).expect_stdout(&[&address]);
+}

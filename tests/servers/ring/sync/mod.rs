@@ -280,3 +280,17 @@ fn watchers_keep_syncing_after_a_node_restart() {
     setup.restart_node(&[]);
     arrives(&setup, "three", "a", "b");
 }
+
+#[test]
+fn a_rescan_finds_a_change_that_causes_no_event() {
+    let setup = Setup::new();
+    setup.write("a/file", "first");
+    // inotify(7) reports a write only to the directory through which the file was opened.
+    fs::hard_link(setup.at("a/file"), setup.at("outside")).unwrap();
+    let arguments = ["ring", "sync", "a", "--name=shared", "--rescan-every=1s", "--server", setup.node.http()];
+    let _devices = [Running::spawn(rumormill(setup.root.path()).args(arguments)), setup.watch("b")];
+    for text in ["second", "third"] {
+        setup.write("outside", text);
+        assert!(within(TIMEOUT, || setup.texts("b") == [text]), "{:?}", setup.texts("b"));
+    }
+}
