@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::{FileTypeExt, symlink};
 use std::process::Command;
 
-use crate::support::{folder, run};
+use crate::support::{folder, root, run};
 
 #[test]
 fn a_link_and_a_fifo_are_written_through() {
@@ -22,6 +22,30 @@ fn a_link_and_a_fifo_are_written_through() {
         reader.join().unwrap()
     });
     assert!(fifo.metadata().unwrap().file_type().is_fifo() && received.contains("peers"), "{received}");
+}
+
+#[test]
+fn each_output_is_written_through_a_link_and_to_a_device() {
+    let folder = folder();
+    let [link, target, device] = ["link", "target", "device"].map(|name| folder.path().join(name));
+    symlink(&target, &link).unwrap();
+    // A null device of the test's own.
+    assert!(Command::new("mknod").arg(&device).args(["c", "1", "3"]).status().unwrap().success());
+    fs::copy(root().join("tests/cli/histories/stale-read.edn"), folder.path().join("history.edn")).unwrap();
+    run(folder.path(), ["run", "flood", "--peers=2"]).expect(0);
+    for (command, code) in [
+        ("check --model rw-register history.edn --html", 1),
+        ("export latest --format csv --output", 0),
+        ("run flood --sweep peers=2,3 --csv", 0),
+        ("chart election --output", 0),
+    ] {
+        for output in ["link", "device"] {
+            run(folder.path(), command.split(' ').chain([output])).expect(code);
+        }
+        assert!(link.is_symlink() && !fs::read(&target).unwrap().is_empty(), "{command}");
+        assert!(device.metadata().unwrap().file_type().is_char_device(), "{command}");
+        fs::remove_file(&target).unwrap();
+    }
 }
 
 #[test]
