@@ -1,6 +1,6 @@
 //! Mistakes in experiments of servers.
 
-use super::{rumormill, write};
+use super::{Log, rumormill, write};
 use crate::support::folder;
 
 #[test]
@@ -19,10 +19,17 @@ fn a_fault_after_the_limit_is_neither_a_bug_nor_a_pass() {
     for command in ["run t.star --no-record", "explore t.star --seeds 1..2"] {
         rumormill(folder.path(), command).expect(2).expect_stderr(&["after the time limit of 60 s", "targets_met"]);
     }
-    let faults = "at('0s', nemesis('1s', kinds = ['pause'])), at('2m', kill(1))";
-    write(folder.path(), "[host('a', ['sleep', '999'])]", faults);
-    let output = rumormill(folder.path(), "explore t.star --seeds 1..2").expect(3);
-    output.expect_stdout(&["a fault is planned at 2 min, after the time limit of 60 s", "targets_met"]);
+    for first in ["at('0s', nemesis('1s', kinds = ['pause']))", "at('1s', wait())"] {
+        write(folder.path(), "[host('a', ['sleep', '999'])]", &format!("{first}, at('2m', kill(1))"));
+        let output = rumormill(folder.path(), "explore t.star --seeds 1..2").expect(2);
+        output.expect_stderr(&["after the time limit of 60 s", "targets_met"]);
+    }
+}
+
+#[test]
+fn a_run_lasts_until_its_last_fault() {
+    let faults = "at('1s', wait()), at('20s', kill(1)), at('30s', restart(1))";
+    Log::of(folder().path(), "[host('a', sh('echo up; sleep 999'))]", faults).assert_seconds("up", &[0, 30]);
 }
 
 #[test]

@@ -26,7 +26,8 @@ pub fn await_ready(plan: &mut Plan, hosts: u32) {
 pub fn await_last_entry(plan: &mut Plan) {
     let needs_it = plan.faults.iter().any(|timed| match &timed.fault {
         Fault::Request { text, .. } => Action::parse(text).is_some(),
-        fault => matches!(fault, Fault::AwaitReady { .. } | Fault::SetCommand { .. }),
+        Fault::AwaitReady { .. } | Fault::SetCommand { .. } => true,
+        fault => !timed.at.is_zero() && !fault.is_scaffolding(),
     });
     let entries = plan.faults.iter().filter(|timed| !timed.fault.is_scaffolding() || timed.fault == Fault::Wait);
     if let Some(last) = entries.max_by_key(|timed| timed.at).filter(|last| last.fault != Fault::Wait)
