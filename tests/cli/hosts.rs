@@ -12,6 +12,7 @@ mod write_back;
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use serde_json::Value;
 
@@ -26,6 +27,15 @@ fn write(folder: &Path, servers: &str, faults: &str) {
 
 fn rumormill(folder: &Path, words: &str) -> CommandOutput {
     run(folder, shlex::split(words).unwrap())
+}
+
+/// Builds a C program in the folder.
+fn compile(folder: &Path, name: &str, source: &str) {
+    let file = format!("{name}.c");
+    fs::write(folder.join(&file), source).unwrap();
+    let status =
+        Command::new("cc").args(["-O1", "-fno-inline", "-pthread", &file, "-o", name]).current_dir(folder).status();
+    assert!(status.unwrap().success());
 }
 
 /// The lines of a run that passes, with their times.

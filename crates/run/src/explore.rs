@@ -17,7 +17,7 @@ use rumormill_sim::{Report, Settings};
 use rumormill_trace::Violation;
 use serde::Serialize;
 
-use super::mistakes::{is_unfinished, mistake};
+use super::mistakes::{is_unfinished, mistake, visible_breakpoint};
 use super::order::{check_mode, complete_plan};
 use super::saved::{self, Run, save};
 use super::variants::Variants;
@@ -228,6 +228,9 @@ impl Prepared {
 
     /// Returns the experiment's mistake, if that is all that a counterexample shows.
     fn mistake_of(&self, found: &Counterexample) -> Option<Problem> {
+        if found.report.outcome == Outcome::Failed {
+            return visible_breakpoint(&*self.protocol, &found.settings);
+        }
         let experiment = &self.variants.of_seed(0).experiment;
         let violated = found.report.violations.first().map(|violation| &*violation.property);
         is_unfinished(found.report.outcome, violated).then(|| mistake(experiment, &*self.protocol, &found.settings))?

@@ -1,7 +1,11 @@
-//! Tells a run that a bug keeps from ending from one that its experiment gives no chance to end.
+//! Tells a run that a bug keeps from ending from one that its experiment gives no chance to end, and a program's own
+//! crash from one that a breakpoint causes.
 
-use rumormill_core::facts::COMMANDS_ENDED;
+use std::time::Duration;
+
+use rumormill_core::facts::{COMMANDS_ENDED, Site};
 use rumormill_core::plan::words::span;
+use rumormill_core::plan::{Fault, SiteKind, Strike, Timed};
 use rumormill_core::{Instant, Outcome};
 use rumormill_experiment::{Experiment, Problem};
 use rumormill_sim::Settings;
@@ -15,6 +19,9 @@ impl Workbench {
     /// Returns the experiment's mistake, if that is why a simulation has not finished.
     #[must_use]
     pub fn mistake_of(&self, experiment: &Experiment, run: &RunFile) -> Option<Problem> {
+        if run.outcome == Some(Outcome::Failed) && run.plan.faults.iter().any(is_at_function) {
+            return visible_breakpoint(&*self.protocol_of(experiment).ok()?, &settings_of(run, 1));
+        }
         let violated = run.violations.first().map(|violation| &*violation.property);
         (is_unfinished(run.outcome?, violated) && run.digest.is_some()).then_some(())?;
         let has_commands = run.targets.get(COMMANDS_ENDED).is_some_and(|target| target.met < target.peers);
@@ -53,4 +60,30 @@ pub(super) fn mistake(experiment: &Experiment, protocol: &dyn Runnable, settings
                 "if the protocol runs forever, add stop = time_limit(\"10s\"); otherwise call done in each peer";
             Problem::field("experiment", message).next(remedy)
         })
+}
+
+fn is_at_function(timed: &Timed) -> bool {
+    let Fault::Strike { site, .. } = &timed.fault else { return false };
+    Site::parse(site).is_some_and(|site| site.kind() == SiteKind::Function)
+}
+
+/// Returns a problem if a run fails for having breakpoints, even when the faults at them do nothing.
+pub(super) fn visible_breakpoint(protocol: &dyn Runnable, settings: &Settings) -> Option<Problem> {
+    if protocol.hides_breakpoints() || !settings.plan.faults.iter().any(is_at_function) {
+        return None;
+    }
+    let mut without = settings.clone();
+    without.plan.faults.retain(|timed| !is_at_function(timed));
+    let mut harmless = settings.clone();
+    for timed in harmless.plan.faults.iter_mut().filter(|timed| is_at_function(timed)) {
+        if let Fault::Strike { strike, .. } = &mut timed.fault {
+            *strike = Strike::Slow(Duration::from_nanos(1));
+        }
+    }
+    let outcome_of = |variant| protocol.simulate(&settings.parameters, variant, None).ok()?.run_until(Instant::MAX);
+    (outcome_of(harmless)? == Outcome::Failed && outcome_of(without)? != Outcome::Failed).then(|| {
+        let message = "a program fails as soon as a function of it has a breakpoint, which this machine cannot hide";
+        let remedy = "remove the faults at functions, or use a machine with protection keys (pku in /proc/cpuinfo)";
+        Problem::field("experiment", message).next(remedy)
+    })
 }

@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::Hazards;
+use rumormill_core::plan::{Hazards, Tactic, Tactics};
 use rumormill_core::{ParameterError, Parameters};
 use rumormill_kernel::net::Addresses;
 
@@ -107,7 +107,12 @@ impl Deployment {
         }
         let workload = workload.map(|text| Workload::new(&text, folder, timeout));
         let workload = workload.transpose().map_err(|why| format!("workload: {why}"))?;
-        let without = std::env::var(WITHOUT).unwrap_or_default().parse().map_err(|why| format!("{WITHOUT}: {why}"))?;
+        let mut without: Tactics =
+            std::env::var(WITHOUT).unwrap_or_default().parse().map_err(|why| format!("{WITHOUT}: {why}"))?;
+        // A program that checks its own code would see the breakpoints, and be blamed.
+        if !crate::has_protection_keys() {
+            without.insert(Tactic::StallAtFunction);
+        }
         let hazards = Some(Hazards { disk_errors: disk_errors || write_errors, damaged_files, without });
         let has_power_cuts = power_cuts.unwrap_or(true);
         Ok(Arc::new(Self {

@@ -6,6 +6,7 @@ pub(crate) mod guest;
 pub(crate) mod harness;
 mod inspect;
 pub(crate) mod job;
+pub(crate) mod preemption;
 pub(crate) mod sdk;
 pub(crate) mod template;
 
@@ -33,6 +34,7 @@ use activation::{Activation, Answer, Birth, Breakdown, Cause, Outcome, Question}
 use guest::{Program, Running};
 use harness::{Harness, Role};
 use job::{ENDING_SIGNALS, Job, JobEnd, Purpose};
+use preemption::KnownLoops;
 use template::Template;
 
 /// The maximum length of a program's unread input.
@@ -128,6 +130,15 @@ impl Machine {
     /// Returns the marks of its steps since the last call.
     pub fn take_marks(&mut self) -> Arc<[Mark]> {
         self.state.program.marks.drain(..).collect()
+    }
+
+    pub fn expect_loops(&mut self, loops: &KnownLoops) {
+        self.state.program.preemption.known.clone_from(loops);
+    }
+
+    /// Returns the loop in which it has got stuck. Hosted code has switch points instead, so its loop waits for nothing.
+    pub fn found_loop(&self) -> Option<(u64, u64)> {
+        self.state.program.preemption.found.filter(|_| self.state.program.harness.is_none())
     }
 
     pub fn is_first_life(&self) -> bool {
@@ -245,8 +256,7 @@ impl Machine {
         let setting = setting.unwrap_or("`timeout` in the experiment");
         match self.processes.real().take_stuck() {
             Some(timeout) => Refusal::Stuck(format!(
-                "has run for {timeout:?} {STUCK} {what}. Another thread gets its turn only at a system call, \
-                 or in a loop that changes nothing. If it is only slow, raise {setting}"
+                "has run for {timeout:?} {STUCK} {what}. That may be an endless loop. If it is only slow, raise {setting}"
             )),
             None => Refusal::Invalid(format!(
                 "used {what}, which is not simulated. Turn that part of the program off, or replace it in the test"

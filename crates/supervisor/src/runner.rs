@@ -2,6 +2,7 @@
 //! can move between threads. A supervisor outlives its runs, because it owns their snapshots.
 
 pub(crate) mod cores;
+mod history;
 pub(crate) mod machines;
 pub(crate) mod watchdog;
 

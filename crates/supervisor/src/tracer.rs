@@ -17,6 +17,7 @@ mod guards;
 mod handlers;
 mod image;
 mod instructions;
+mod laps;
 mod memory;
 mod mirrors;
 mod real_files;
@@ -52,6 +53,7 @@ use crate::runner::watchdog::Progress;
 pub(crate) use image::FrozenProcesses;
 pub(crate) use real_files::Listings;
 pub(crate) use sys::SDK_OBJECT;
+pub use sys::has_protection_keys;
 
 /// The signal with which the watchdog stops a thread that makes no system call. No program ever sees it.
 pub(crate) const PROBE: Signal = Signal::SIGURG;
@@ -105,6 +107,10 @@ pub(crate) struct Tracees {
     tools: Rc<Tools>,
     /// What the real machine has denied. The next step reports it, so that the program is not blamed.
     shortage: Option<String>,
+    /// An address in the loop of the thread that has got stuck.
+    pub loop_head: Option<u64>,
+    /// How many more [laps] the running thread may make.
+    laps_left: Option<u32>,
 }
 
 #[derive(Clone)]
@@ -206,6 +212,8 @@ impl Tracees {
             processor: Default::default(),
             tools,
             shortage: None,
+            loop_head: None,
+            laps_left: None,
         }
     }
 
@@ -273,11 +281,17 @@ impl Tracees {
                     break Step::Call(Call(it.orig_rax.cast_signed(), [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9]));
                 }
                 _ if self.tools.progress.is_stuck.load(Relaxed) => {
+                    self.loop_head = self.find_loop_head(id);
                     break Step::Stopped(Stop::Unsupported(self.describe_address(real, it.rip)));
                 }
                 WaitStatus::Stopped(_, PROBE) => {
                     found = self.look_for_spin(id, probes)?;
                     probes += 1;
+                }
+                WaitStatus::Stopped(_, Signal::SIGTRAP) if let Some(laps_left) = self.count_lap(real)? => {
+                    if laps_left == 0 {
+                        break Step::Spinning;
+                    }
                 }
                 WaitStatus::Stopped(_, Signal::SIGTRAP) if let Some(step) = self.arrive_at_switch_point(id)? => {
                     break step;

@@ -1,10 +1,9 @@
 //! Programs cannot see what the simulator has put into their processes.
 
-use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use super::{Log, rumormill, write};
+use super::{Log, compile, rumormill, write};
 use crate::support::folder;
 
 /// Runs the program while its function `stub` has a breakpoint, at which it stalls for 10 s.
@@ -20,8 +19,7 @@ fn log_with_breakpoint(folder: &Path, deed: &str) -> Log {
 #[test]
 fn a_program_reads_copies_and_patches_its_code_and_its_clocks_agree() {
     let folder = folder();
-    fs::write(folder.path().join("own.c"), include_str!("instrumentation.c")).unwrap();
-    assert!(Command::new("cc").args(["-O1", "own.c", "-o", "own"]).current_dir(&folder).status().unwrap().success());
+    compile(folder.path(), "own", include_str!("instrumentation.c"));
     log_with_breakpoint(folder.path(), "nothing").assert_seconds("done", &[11]);
     log_with_breakpoint(folder.path(), "call").assert_seconds("done", &[11]);
     log_with_breakpoint(folder.path(), "calibrate").assert_seconds("done", &[13]);
@@ -36,4 +34,27 @@ fn taking_the_addresses_of_the_simulator_is_refused_and_no_crash() {
     let script = "import ctypes; ctypes.CDLL(None).munmap(ctypes.c_long(0x7eff_ffff_0000), 1 << 20)";
     write(folder.path(), &format!(r#"[host("a", ["python3", "-Sc", {script:?}])]"#), "at('1s', wait())");
     rumormill(folder.path(), "run t.star --no-record").expect(2).expect_stderr(&["where the simulator has its pages"]);
+}
+
+#[test]
+fn a_machine_without_protection_keys_blames_no_program_that_reads_its_code() {
+    let folder = folder();
+    compile(folder.path(), "own", include_str!("instrumentation.c"));
+    compile(folder.path(), "without_keys", include_str!("without_keys.c"));
+    let expect = |words: &str, code, error| {
+        let mut command = Command::new(folder.path().join("without_keys"));
+        command.arg(env!("CARGO_BIN_EXE_rumormill")).args(words.split(' ')).current_dir(&folder);
+        let output = command.output().unwrap();
+        let has_error = String::from_utf8_lossy(&output.stderr).contains(error);
+        assert!(output.status.code() == Some(code) && has_error, "{words}: {output:?}");
+    };
+    for deed in ["compare", "copy"] {
+        let hosts = format!("[host('a', ['./own', '{deed}'])]");
+        write(folder.path(), &hosts, "at('500ms', nemesis('1s', kinds = ['pause']))");
+        expect("explore t.star --seeds 1..30 --no-guidance", 0, "");
+        let stall = "strike('a', 'before the function stub of own', 'stall', during = '1s')";
+        write(folder.path(), &hosts, &format!("at('500ms', {stall}), at('3s', wait())"));
+        expect("run t.star --no-record", 2, "protection keys");
+        expect("explore t.star --seeds 1..1", 2, "protection keys");
+    }
 }

@@ -1,9 +1,8 @@
 //! Searches in which a fault leads a thread into a loop without system calls.
 
 use std::fs;
-use std::process::Command;
 
-use super::{rumormill, write};
+use super::{Log, compile, rumormill, write};
 use crate::support::{CommandOutput, folder};
 
 const LOOP: &str = "while :; do n=$((n + 1)); done";
@@ -38,8 +37,7 @@ fn a_loop_is_saved_with_its_strike_and_names_its_function() {
             for (int log = creat("log", 0600);; usleep(50000))
                 if (write(log, "x", 1) != 1 || fsync(log)) give_up();
         }"#;
-    fs::write(folder.path().join("p.c"), code).unwrap();
-    assert!(Command::new("cc").args(["p.c", "-o", "p"]).current_dir(folder.path()).status().unwrap().success());
+    compile(folder.path(), "p", code);
     let hosts = r#"[host("db", ["./p"])], write_errors = True, timeout = "500ms""#;
     write(folder.path(), hosts, r#"at("0s", nemesis("1s", kinds = ["crash"], settle = "20ms"))"#);
     // Not even this makes it a pass.
@@ -49,4 +47,32 @@ fn a_loop_is_saved_with_its_strike_and_names_its_function() {
     assert!(found["held"].as_u64().unwrap() > 0, "{found}");
     let replay = rumormill(folder.path(), &format!("run --no-record {}", found["storm"]));
     replay.expect(2).expect_stderr(&["in the function give_up of p"]);
+}
+
+#[test]
+fn a_loop_that_counts_is_preempted_at_the_same_lap_unless_nothing_ends_it() {
+    let folder = folder();
+    let code = r#"#include <pthread.h>
+        #include <stdio.h>
+        #include <stdlib.h>
+        #include <unistd.h>
+        volatile int is_set;
+        void *set(void *milliseconds) { usleep(1000 * atoi(milliseconds)); is_set = 1; return 0; }
+        int main(int count, char **words) {
+            pthread_t thread;
+            long laps = 0;
+            sleep(1);
+            pthread_create(&thread, 0, set, words[1]);
+            while (!is_set) laps += rand() % 2;
+            printf("done\n%ld\n", laps);
+        }"#;
+    compile(folder.path(), "p", code);
+    let hosts = |milliseconds| format!("[host('db', ['./p', '{milliseconds}'])], timeout = '300ms'");
+    let [first, second] = [(); 2].map(|()| Log::of(folder.path(), &hosts(20), "at('2s', wait())"));
+    first.assert_seconds("done", &[1]);
+    assert_eq!(first.0, second.0);
+    rumormill(folder.path(), "explore t.star --seeds 1..2").expect(0);
+
+    write(folder.path(), &hosts(100_000), "at('2s', wait())");
+    rumormill(folder.path(), "run t.star --no-record").expect(2).expect_stderr(&["without a system call"]);
 }

@@ -55,6 +55,11 @@ pub enum Tactic {
 pub struct Tactics(u32);
 
 impl Tactics {
+    /// Adds one.
+    pub const fn insert(&mut self, tactic: Tactic) {
+        self.0 |= 1 << tactic as u32;
+    }
+
     /// Whether it has this one.
     #[must_use]
     pub const fn contains(self, tactic: Tactic) -> bool {

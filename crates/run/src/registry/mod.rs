@@ -196,6 +196,11 @@ pub trait Runnable: Send + Sync {
         false
     }
 
+    /// Whether its programs cannot see the breakpoint that a fault at a function needs.
+    fn hides_breakpoints(&self) -> bool {
+        true
+    }
+
     /// Describes how the program's executables and environment differ from those that its experiment was saved with.
     fn changes_since_saved(&self) -> &[String] {
         &[]

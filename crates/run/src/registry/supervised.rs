@@ -204,6 +204,10 @@ impl Runnable for Entry {
         true
     }
 
+    fn hides_breakpoints(&self) -> bool {
+        rumormill_supervisor::has_protection_keys()
+    }
+
     fn changes_since_saved(&self) -> &[String] {
         &self.changes
     }

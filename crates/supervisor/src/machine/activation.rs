@@ -22,7 +22,7 @@ use crate::reuse::cache::Key;
 /// About what a packet, a record or a line takes besides its data.
 const ITEM_BYTES: usize = 128;
 
-#[derive(Hash)]
+#[derive(Clone, Hash)]
 pub(crate) struct Activation {
     pub clocks: Clocks,
     pub cause: Cause,
@@ -49,6 +49,7 @@ pub(crate) enum Question {
 /// A fault point that fires has the answer [`Strike::Fail`].
 pub(crate) type Answer = Option<Strike>;
 
+#[derive(Clone)]
 pub(crate) enum Cause {
     Boot(Box<Birth>),
     /// Starts the command, on a machine that is up.
@@ -70,6 +71,7 @@ pub(crate) enum Cause {
 }
 
 /// What a life begins with.
+#[derive(Clone)]
 pub(crate) struct Birth {
     pub host: HostSpec,
     pub boot: Boot,
@@ -138,6 +140,7 @@ impl Hash for Cause {
 }
 
 /// An activation that the host's processes have yet to perform.
+#[derive(Clone)]
 pub(crate) struct Task {
     pub activation: Activation,
     /// The keys of the host's inputs before the activation, and with it.

@@ -14,6 +14,7 @@ use rumormill_kernel::linux::{
 use super::activation::{Answer, Question};
 use super::function_sites::FunctionSites;
 use super::harness::Harness;
+use super::preemption::Preemption;
 use crate::inquiry::Output;
 use crate::peer::inspect::Watch;
 use crate::reuse::divergence::Mark;
@@ -49,6 +50,7 @@ pub(crate) struct Program {
     pub job_output: Option<Output>,
     pub last_thread: Tid,
     pub functions: FunctionSites,
+    pub preemption: Preemption,
 }
 
 impl Program {
@@ -99,7 +101,7 @@ fn describe(step: &Step, place: u64) -> String {
 impl Running<'_> {
     pub fn resume_process(&mut self, thread: Tid, completion: Completion) -> Step {
         self.program.last_thread = thread;
-        let (step, place) = self.resume_past_functions(thread, completion).unwrap_or_else(|errno| {
+        let (step, place) = self.resume_for_slice(thread, completion).unwrap_or_else(|errno| {
             let what =
                 format!("a process that could not be traced, or that this machine has killed ({})", errno.desc());
             (Step::Stopped(Stop::Unsupported(what)), 0)

@@ -6,6 +6,8 @@ use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, symlink};
 use std::path::Path;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
 use nix::errno::Errno;
@@ -32,6 +34,8 @@ pub(crate) struct Watch {
     question: Question,
     /// The core file of the process that has failed in the host's latest life.
     core: Mutex<Option<Result<Core, String>>>,
+    /// The monotonic time of the latest system calls. A host that runs again repeats earlier ones.
+    printed_until: AtomicU64,
 }
 
 impl Watch {
@@ -51,6 +55,7 @@ impl Watch {
         let lines = kernel.take_logged_calls();
         if let Question::Calls { from, print } = self.question
             && clocks.monotonic >= from.as_nanos()
+            && clocks.monotonic >= self.printed_until.fetch_max(clocks.monotonic, Relaxed)
         {
             lines.iter().for_each(|line| print(line));
         }
@@ -89,7 +94,8 @@ pub fn inquire(
     if let Question::Command(words, _) = &mut question {
         *words = config.deployment.command(&host, words)?;
     }
-    let watch = Arc::new(Watch { question: question.clone(), core: Mutex::default() });
+    let watch =
+        Arc::new(Watch { question: question.clone(), core: Mutex::default(), printed_until: AtomicU64::new(0) });
     config.watch = Some((host.number, Arc::clone(&watch)));
     let mut run =
         Simulation::<Supervised>::checked_only(config, settings, checks).map_err(|error| error.to_string())?;

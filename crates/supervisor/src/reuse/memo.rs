@@ -9,6 +9,7 @@ use super::cache::{Cache, Key};
 use super::divergence::{self, Mark};
 use crate::lock;
 use crate::machine::activation::{Outcome, Question};
+use crate::machine::preemption::KnownLoops;
 use crate::tracer::Listings;
 
 /// The outcomes of shared starts get this part of the memory, and so do all others. Apart, one seed's own work cannot
@@ -22,6 +23,7 @@ pub(crate) struct Memo {
     pub supervisors: AtomicUsize,
     entries: Mutex<Entries>,
     pub listings: Listings,
+    pub loops: Mutex<KnownLoops>,
     /// Why a snapshot has failed, by the host's name.
     pub obstacles: Mutex<BTreeMap<String, String>>,
 }
@@ -54,6 +56,7 @@ impl Memo {
             supervisors: AtomicUsize::new(0),
             entries: Mutex::default(),
             listings: Listings::default(),
+            loops: Mutex::default(),
             obstacles: Mutex::default(),
         }
     }

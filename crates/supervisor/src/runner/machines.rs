@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use rumormill_core::facts::Refusal;
 use rumormill_kernel::driver::Input;
 
+use super::history::History;
 use crate::deployment::HostSpec;
 use crate::lock;
 use crate::machine::activation::{Answer, Birth, Cause, Outcome, Question, Task};
@@ -35,6 +36,7 @@ pub(crate) struct Ticket {
 
 pub(crate) struct Machines {
     running: BTreeMap<Ticket, Running>,
+    histories: BTreeMap<Ticket, History>,
     snapshots: Rc<SnapshotCache>,
     /// The shared starts that have been saved. One that is saved again has had to be repeated.
     saved_starts: BTreeSet<Key>,
@@ -58,6 +60,7 @@ impl Machines {
         let snapshots = Rc::new(SnapshotCache::new(memo));
         Self {
             running: BTreeMap::new(),
+            histories: BTreeMap::new(),
             snapshots,
             saved_starts: BTreeSet::new(),
             tools: Rc::new(tools),
@@ -76,6 +79,7 @@ impl Machines {
 
     pub fn remove(&mut self, ticket: Ticket) {
         self.running.remove(&ticket);
+        self.histories.remove(&ticket);
     }
 
     /// Returns the outcome of the last task, or why the run cannot be simulated.
@@ -85,7 +89,39 @@ impl Machines {
         mut tasks: Vec<Task>,
         ask: &mut dyn FnMut(&Question) -> Answer,
     ) -> Result<Outcome, Refusal> {
-        let is_repeating = tasks.len() > 1;
+        self.histories.entry(ticket).or_default().extend(&tasks);
+        loop {
+            let mut answers = Vec::new();
+            let result = self.attempt(ticket, tasks, &mut |question| {
+                let answer = ask(question);
+                answers.push(answer);
+                answer
+            });
+            self.histories.entry(ticket).or_default().add_answers(answers);
+            match self.rewind_from_loop(ticket) {
+                Some(all) => tasks = all,
+                None => return result,
+            }
+        }
+    }
+
+    /// If a host has got stuck in a loop that can be preempted, ends its processes and returns all of its tasks.
+    fn rewind_from_loop(&mut self, ticket: Ticket) -> Option<Vec<Task>> {
+        let (step, head) = self.get(ticket)?.found_loop()?;
+        let tasks = self.histories.get_mut(&ticket)?.rewind()?;
+        tracing::debug!("running {} again, to preempt its loop at {head:#x}", self.get(ticket)?.name());
+        lock(&self.snapshots.memo.loops).entry(step).or_insert(head);
+        self.running.remove(&ticket);
+        Some(tasks)
+    }
+
+    fn attempt(
+        &mut self,
+        ticket: Ticket,
+        mut tasks: Vec<Task>,
+        ask: &mut dyn FnMut(&Question) -> Answer,
+    ) -> Result<Outcome, Refusal> {
+        let is_repeating = tasks.len() > 1 && !ticket.is_cold;
         if is_repeating && let Some((index, running)) = self.restore(&tasks) {
             self.running.insert(ticket, running);
             tasks.drain(..index);
@@ -170,6 +206,7 @@ impl Machines {
         tracing::trace!("activation of {} at {seconds:.9} s", running.machine.name());
 
         let memo = &self.snapshots.memo;
+        running.machine.expect_loops(&lock(&memo.loops));
         let mut answers = answers.into_iter();
         let mut difference = None;
         let is_shared = activation.is_shared;

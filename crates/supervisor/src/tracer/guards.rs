@@ -12,7 +12,7 @@ use rumormill_kernel::linux::Tid;
 use super::regions::{self, Region};
 use super::{Tracees, sys};
 
-const PKEY_DISABLE_ACCESS: u64 = 1;
+pub(super) const PKEY_DISABLE_ACCESS: u64 = 1;
 const DEFAULT_KEY: u64 = 0;
 
 /// The `si_code` of an access that a key has denied.

@@ -2,7 +2,7 @@
 //!
 //! A real timer says when to look, so nothing may depend on when that is. If one lap of a loop leaves all registers and
 //! all memory as they were, the number of laps cannot matter. The thread is then stopped at the lap's least state, which
-//! is the same wherever the timer has caught it. A loop that counts its laps is not found.
+//! is the same wherever the timer has caught it. A loop that counts its laps needs [preemption](crate::machine::preemption).
 
 use std::ops::ControlFlow;
 
@@ -26,6 +26,9 @@ const COMPARISONS_MAX: usize = 4;
 const TRAP_FLAG: u64 = 1 << 8;
 const RESUME_FLAG: u64 = 1 << 16;
 
+/// The `si_code` of a trap from `int3`, and from a debug register.
+const BREAKPOINT_CODES: [i32; 2] = [libc::SI_KERNEL, libc::TRAP_HWBKPT];
+
 /// The hashes of the registers after each instruction of a loop. The last is where the thread is stopped.
 #[derive(Clone, Default)]
 pub struct Lap(Vec<u64>);
@@ -44,7 +47,7 @@ fn state_of(registers: Registers) -> u64 {
 
 impl Tracees {
     /// Executes one instruction, and returns the state after it.
-    fn single_step(&mut self, id: Tid) -> nix::Result<ControlFlow<Found, u64>> {
+    pub(super) fn single_step(&mut self, id: Tid) -> nix::Result<ControlFlow<Found, u64>> {
         let Some(&super::Thread { real, registers, .. }) = self.threads.get(&id) else { return Err(nix::Error::ESRCH) };
         // `syscall` and `pushf` would show the program the trap flag.
         if matches!(memory::array(real, registers.rip), Ok([0x0f, 0x05] | [0x9c, _])) {
@@ -63,7 +66,9 @@ impl Tracees {
             ptrace::step(real, None)?;
             match self.wait(id)? {
                 WaitStatus::Stopped(_, PROBE) => {}
-                WaitStatus::Stopped(_, Signal::SIGTRAP) if ptrace::getsiginfo(real)?.si_code != libc::SI_KERNEL => {
+                WaitStatus::Stopped(_, Signal::SIGTRAP)
+                    if !BREAKPOINT_CODES.contains(&ptrace::getsiginfo(real)?.si_code) =>
+                {
                     return Ok(ControlFlow::Continue(()));
                 }
                 status => return Ok(ControlFlow::Break(Found::Stop(status))),

@@ -1,4 +1,4 @@
-//! All `unsafe` code of the supervisor: two objects for tracees, the page from which they read the clocks, and four raw calls.
+//! All `unsafe` code of the supervisor: two objects for tracees, the page from which they read the clocks, and a few raw calls.
 #![allow(unsafe_code)]
 
 use std::fs::File;
@@ -95,6 +95,16 @@ pub fn set_cpuid_faults(faults: bool) {
     std::hint::black_box(is_x86_feature_detected!("tbm"));
     // SAFETY: the call touches no memory.
     unsafe { libc::syscall(libc::SYS_arch_prctl, ARCH_SET_CPUID, u64::from(!faults)) };
+}
+
+/// Whether this machine has protection keys, with which breakpoints are hidden from a program: see pkeys(7).
+#[must_use]
+pub fn has_protection_keys() -> bool {
+    // SAFETY: neither call touches memory, and no page gets the key.
+    unsafe {
+        let key = libc::syscall(libc::SYS_pkey_alloc, 0_u64, super::guards::PKEY_DISABLE_ACCESS);
+        key > 0 && libc::syscall(libc::SYS_pkey_free, key) == 0
+    }
 }
 
 /// Returns the address of the access that has caused a `SIGSEGV`.
