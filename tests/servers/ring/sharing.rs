@@ -3,7 +3,10 @@
 use std::fs;
 use std::time::Duration;
 
+use rumormill::sim::StopRule;
 use rumormill_core::Rng;
+use rumormill_dht_protocol::content::Swarm;
+use rumormill_test_kit::world::World;
 
 use super::Node;
 use crate::support::{folder, within};
@@ -52,6 +55,19 @@ fn a_node_gives_others_its_advertised_address() {
     let forwarded = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     let address = forwarded.local_addr().unwrap().to_string();
     let node = Node::start(folder.path(), &["--dir", "node", "--advertise", &address]);
-    assert!(node.address().ends_with(&address), "{}", node.line);
+    assert!(node.line["contact"].as_str().unwrap().ends_with(&address), "{}", node.line);
     node.run(&["peers"]).expect(0).expect_stdout(&[&address]);
+}
+
+#[test]
+fn the_upload_limit_sets_the_virtual_time_of_a_download() {
+    let seconds_at = |kib_per_second: u64| {
+        let world = World::new(1, 2).with("kib", 1_000).with("upload_limit", kib_per_second << 10);
+        let mut simulation = world.simulation::<Swarm>(60, StopRule::TargetsMet);
+        assert!(simulation.run().violations.is_empty());
+        simulation.state(2).unwrap().complete_at().unwrap().as_secs_f64()
+    };
+    let [unlimited, limited] = [0, 100].map(seconds_at);
+    assert!(unlimited < 2.0, "{unlimited} s");
+    assert!((9.5..12.0).contains(&limited), "1,000 KiB at 100 KiB/s took {limited} s");
 }

@@ -6,6 +6,7 @@ mod uploads;
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs;
+use std::io::Write as _;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
@@ -288,9 +289,16 @@ fn a_rescan_finds_a_change_that_causes_no_event() {
     // inotify(7) reports a write only to the directory through which the file was opened.
     fs::hard_link(setup.at("a/file"), setup.at("outside")).unwrap();
     let arguments = ["ring", "sync", "a", "--name=shared", "--rescan-every=1s", "--server", setup.node.http()];
-    let _devices = [Running::spawn(rumormill(setup.root.path()).args(arguments)), setup.watch("b")];
-    for text in ["second", "third"] {
-        setup.write("outside", text);
-        assert!(within(TIMEOUT, || setup.texts("b") == [text]), "{:?}", setup.texts("b"));
-    }
+    let log = fs::File::create(setup.at("log")).unwrap();
+    // No other device runs yet, because whatever it published would cause a scan too.
+    let _device = Running::spawn(rumormill(setup.root.path()).args(arguments).stdout(log));
+    let changes = || fs::read_to_string(setup.at("log")).unwrap().matches("sent 1 change").count();
+    assert!(within(TIMEOUT, || changes() == 1));
+
+    let mut outside = fs::File::options().append(true).open(setup.at("outside")).unwrap();
+    outside.write_all(b" second").unwrap();
+    // The default interval of a minute must not suffice.
+    assert!(within(TIMEOUT / 2, || changes() == 2), "no rescan has found the change");
+    setup.sync("b");
+    assert_eq!(setup.texts("b"), ["first second"]);
 }
