@@ -2,6 +2,7 @@
 
 mod durability;
 mod files;
+mod from_bitdrizzle;
 mod jobs;
 mod netns;
 mod prompt;

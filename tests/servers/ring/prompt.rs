@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
+use crate::support::hosts::Hosts;
 use crate::support::{Running, rumormill};
 
 const LIMIT: Duration = Duration::from_secs(120);
@@ -15,6 +16,11 @@ pub struct Prompt(Running);
 impl Prompt {
     pub fn open(folder: &Path) -> Self {
         Self(Running::spawn(rumormill(folder).arg("ring").stdin(Stdio::piped())).logged())
+    }
+
+    /// Opens a prompt on the first of these hosts.
+    pub fn on(hosts: &Hosts) -> Self {
+        Self(Running::spawn(hosts.shell(1, "exec rumormill ring").stdin(Stdio::piped())).logged())
     }
 
     /// Types a command. Returns its output, and the final line that reports its duration.

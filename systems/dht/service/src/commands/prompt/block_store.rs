@@ -13,7 +13,7 @@ use crate::commands::client::{Client, Under};
 use crate::commands::files;
 use rumormill_cli::output;
 
-const PIECES_MAX: usize = 4_096;
+pub(super) const PIECES_MAX: usize = 4_096;
 
 /// The number of pieces transferred concurrently.
 const CONCURRENCY: usize = 8;
@@ -111,6 +111,10 @@ pub(super) fn store_in_pieces(block_store: &dyn BlockStore, bytes: &[u8], size: 
     if pieces.len() > PIECES_MAX {
         let least = bytes.len().div_ceil(PIECES_MAX);
         bail!("that gives {} pieces; use at least {least} bytes per piece", output::count(pieces.len() as u64));
+    }
+    // A directory without pieces would be read back as an empty folder.
+    if pieces.is_empty() {
+        return Ok((block_store.store(Kind::File, bytes)?, 1));
     }
     let roots = parallel_map(&pieces, |piece| block_store.store(Kind::File, piece))?;
     let entry = |(nth, (piece, root)): (usize, (&&[u8], Id))| Entry {

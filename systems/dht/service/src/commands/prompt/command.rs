@@ -5,9 +5,11 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail};
 
+use super::test_file;
 use crate::commands::args::{JoinTarget, join_target};
 
 pub(super) const HELP: &str = "\
+SM                      start a single node
 MM [n]                  start nodes until this prompt has n (24), each in its own process
 FN [HOST:PORT]          find a ring on this machine, or at an address
 JN [HOST:PORT]          start one more node, in the current ring or a new one
@@ -21,6 +23,7 @@ R  [key] [file]         read a value, or save it to a file
 D  [key]                delete a value
 PD                      list the keys that the current node stores
 WL, RL, DL, LD          the same for values stored locally in this prompt; WN, RN and DN are W, R and D
+RN K key, RK key        option K names the key, also with RL, DN and DL
 X                       exit, and stop this prompt's nodes
 
 put KEY TEXT, get KEY   write or read a named value
@@ -29,16 +32,19 @@ peers                   list all nodes of the ring
 watch [seconds]         show joins and leaves (default: 10 seconds)
 H, help                 show this help
 
-A missing key defaults to the last one used. Quote names that contain spaces.";
+A bare W writes test_file.txt, or a sample text, in pieces of 256 bytes; test_key stands for its key.
+Other files have pieces of 32 KiB, unless you give a size.
+A missing key defaults to the last one that worked, and at first to test_key.
+Quote names that contain spaces.";
 
 /// The words offered for completion.
-pub(super) const WORDS: [&str; 32] = [
-    "H", "MM", "FN", "JN", "LN", "LL", "SZ", "RI", "LH", "W", "WN", "WL", "R", "RN", "RL", "D", "DN", "DL", "LD", "PD",
-    "X", "put", "get", "lookup", "peers", "watch", "help", "exit", "quit", "FULL", "CSV", "find",
+pub(super) const WORDS: [&str; 33] = [
+    "H", "SM", "MM", "FN", "JN", "LN", "LL", "SZ", "RI", "LH", "W", "WN", "WL", "R", "RN", "RL", "D", "DN", "DL", "LD",
+    "PD", "X", "put", "get", "lookup", "peers", "watch", "help", "exit", "quit", "FULL", "CSV", "find",
 ];
 
-/// The default file to write, as in BitDrizzle.
-const DEFAULT_FILE: &str = "test_file.txt";
+/// The commands that take option `K`, attached or as the next word.
+const KEYED_VERBS: [&str; 6] = ["R", "RN", "RL", "D", "DN", "DL"];
 
 const NODES_MAX: usize = 1_000;
 
@@ -91,9 +97,16 @@ impl Command {
         let words = words(line)?;
         let mut words = words.into_iter();
         let verb = words.next().unwrap_or_default().to_ascii_uppercase();
+        let verb = verb.strip_suffix('K').filter(|rest| KEYED_VERBS.contains(rest)).unwrap_or(&verb);
+        // `R K word` could also save the key "K" to a file, so the session decides that case.
+        let arguments_max = if verb.starts_with('R') { 2 } else { 1 };
+        if KEYED_VERBS.contains(&verb) && words.len() > arguments_max && is_key_option(&words.as_slice()[0]) {
+            words.next();
+        }
         let place = if verb.len() == 2 && verb.ends_with('L') { Where::Here } else { Where::Ring };
-        let command = match verb.as_str() {
+        let command = match verb {
             "H" | "HELP" | "?" => Self::Help,
+            "SM" => Self::Many(1),
             "MM" => Self::Many(number(words.next(), 24, 1..=NODES_MAX as u64, "nodes")? as usize),
             "FN" | "FIND" => Self::Find(words.next()),
             "JN" => {
@@ -110,7 +123,7 @@ impl Command {
             }),
             "LH" | "LOOKUP" => Self::Lookup(words.next()),
             "W" | "WN" | "WL" => {
-                let file = words.next().unwrap_or_else(|| DEFAULT_FILE.into());
+                let file = words.next().unwrap_or_else(|| test_file::NAME.into());
                 let piece = words.next().map(|text| number(Some(text), 0, 1..=1 << 30, "bytes per piece"));
                 Self::Write(place, file.into(), piece.transpose()?.map(|piece| piece as usize))
             }
@@ -132,6 +145,11 @@ impl Command {
             Some(more) => bail!("{verb} does not take {more:?}; H lists each command's arguments"),
         }
     }
+}
+
+/// Whether a word is BitDrizzle's option `K`, which precedes a key.
+pub(super) fn is_key_option(word: &str) -> bool {
+    word.eq_ignore_ascii_case("K")
 }
 
 fn number(text: Option<String>, default: u64, range: std::ops::RangeInclusive<u64>, what: &str) -> anyhow::Result<u64> {
@@ -178,6 +196,9 @@ mod tests {
             ("W", Command::Write(Where::Ring, "test_file.txt".into(), None)),
             ("wl 'my file.txt' 512", Command::Write(Where::Here, "my file.txt".into(), Some(512))),
             ("RN key out", Command::Read(Where::Ring, Some("key".into()), Some("out".into()))),
+            ("RLK key", Command::Read(Where::Here, Some("key".into()), None)),
+            ("dl k key", Command::Delete(Where::Here, Some("key".into()))),
+            ("D K", Command::Delete(Where::Ring, Some("K".into()))),
             ("rl", Command::Read(Where::Here, None, None)),
             ("d", Command::Delete(Where::Ring, None)),
             ("put colour light  blue", Command::Put("colour".into(), "light blue".into())),

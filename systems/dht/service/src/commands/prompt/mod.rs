@@ -4,6 +4,7 @@ mod block_store;
 mod command;
 mod nodes;
 mod session;
+mod test_file;
 
 use std::io::IsTerminal as _;
 use std::time::Instant;

@@ -10,9 +10,9 @@ use anyhow::{Context as _, bail};
 use rumormill_dht_protocol::content::Kind;
 
 use super::block_store::{self, BlockStore, Here};
-use super::command::{Command, Form, HELP, Where};
+use super::command::{Command, Form, HELP, Where, is_key_option};
 use super::nodes::Nodes;
-use super::why;
+use super::{test_file, why};
 use crate::commands::args::JoinTarget;
 use crate::commands::client::{Client, ClientError, Under};
 use crate::commands::files::Transfer;
@@ -25,6 +25,9 @@ const EXIT_GRACE: Duration = Duration::from_millis(200);
 /// Maximum length of a value that is printed.
 const PRINTED_MAX: usize = 64 << 10;
 
+/// The width of the first column of `RI`.
+const LABEL_WIDTH: usize = "predecessor".len();
+
 /// The result of a command: on success, an optional summary that is printed along with the command's duration.
 type CommandResult = anyhow::Result<Option<String>>;
 
@@ -33,7 +36,7 @@ pub(super) struct Session {
     /// A node of an existing ring, found by the `FN` command.
     entry: Option<Client>,
     here: Here,
-    /// The key that was last written, read or looked up.
+    /// The key of the last command that had one and succeeded.
     last: Option<String>,
 }
 
@@ -68,17 +71,15 @@ impl Session {
             Command::Listening => self.listening(),
             Command::Size => output::line(&output::plural(self.client()?.peers()?.len() as u64, "node")),
             Command::Info(form) => info(&self.client()?.about()?, form),
-            Command::Lookup(key) => self.lookup(key)?,
+            Command::Lookup(key) => return self.with_key(Where::Ring, key, Self::lookup),
             Command::Write(place, file, piece) => return self.write(place, &file, piece),
-            Command::Read(place, key, file) => return self.read(place, key, file.as_deref()),
-            Command::Delete(place, key) => {
-                let key = self.key(key)?;
-                match place {
-                    Where::Here => self.here.delete(&key)?,
-                    Where::Ring => self.client()?.delete(&key)?,
-                }
-                output::line(&format!("deleted {key}"));
+            Command::Read(place, Some(option), Some(key)) if is_key_option(&option) && !self.has(place, &option)? => {
+                return self.act(Command::Read(place, Some(key.display().to_string()), None));
             }
+            Command::Read(place, key, file) => {
+                return self.with_key(place, key, |session, key| session.read(place, key, file.as_deref()));
+            }
+            Command::Delete(place, key) => return self.with_key(place, key, |session, key| session.delete(place, key)),
             Command::Dump(Where::Here) => dump(self.here.list().iter().map(|(key, bytes)| (key.as_str(), bytes))),
             Command::Dump(Where::Ring) => self.held()?,
             Command::Put(key, text) => {
@@ -99,23 +100,52 @@ impl Session {
     fn client(&mut self) -> anyhow::Result<Client> {
         let client = self.nodes.first().or(self.entry.as_ref()).cloned();
         client
-            .context("not connected to a ring: MM starts 24 nodes, JN starts one, and FN finds a ring on this machine")
+            .context("not connected to a ring: MM starts 24 nodes, SM starts one, and FN finds a ring on this machine")
     }
 
-    fn key(&mut self, key: Option<String>) -> anyhow::Result<String> {
-        let key = key.or_else(|| self.last.clone()).context("specify a key; none has been used yet")?;
+    /// Whether a value is stored under a name. Such a value takes precedence over BitDrizzle's `K` and `test_key`.
+    fn has(&mut self, place: Where, name: &str) -> anyhow::Result<bool> {
+        // Local values have hashes, but no names.
+        if place == Where::Here {
+            return Ok(false);
+        }
+        match self.client()?.read(name, 0) {
+            Ok(_) => Ok(true),
+            Err(ClientError::Missing(_)) => Ok(false),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Runs a command on the given key or the default one. If it succeeds, that key becomes the default.
+    fn with_key(
+        &mut self,
+        place: Where,
+        key: Option<String>,
+        command: impl FnOnce(&mut Self, &str) -> CommandResult,
+    ) -> CommandResult {
+        let key = key.or_else(|| self.last.clone()).unwrap_or_else(|| test_file::KEY_NAME.into());
         if key.is_empty() {
             bail!("a key must not be empty");
         }
-        self.last = Some(key.clone());
-        Ok(key)
+        let summary = if key == test_file::KEY_NAME && !self.has(place, &key)? {
+            let hint = || format!("{key} stands for {}, which a bare W or WL writes", test_file::NAME);
+            command(self, &test_file::key()?.to_string()).with_context(hint)?
+        } else {
+            command(self, &key)?
+        };
+        self.last = Some(key);
+        Ok(summary)
     }
 
     fn many(&mut self, count: usize) -> CommandResult {
         let entry = self.entry_contact()?;
         self.nodes.grow(count, entry)?;
         let (ours, all) = (self.nodes.count(), self.client()?.peers()?.len());
-        output::line(&format!("{ours} of {count} nodes are up, {all} on the ring"));
+        if ours > count {
+            output::line(&format!("{ours} nodes are already up, {all} on the ring; LN removes one"));
+        } else {
+            output::line(&format!("{ours} of {count} nodes are up, {all} on the ring"));
+        }
         Ok(None)
     }
 
@@ -157,12 +187,20 @@ impl Session {
         }
     }
 
-    fn lookup(&mut self, key: Option<String>) -> anyhow::Result<()> {
-        let key = self.key(key)?;
-        let owners = self.client()?.lookup(&key)?;
+    fn lookup(&mut self, key: &str) -> CommandResult {
+        let owners = self.client()?.lookup(key)?;
         output::line(&format!("{} is at", owners.key));
         owners.owners.iter().for_each(|member| output::line(&format!("  {}", requests::format_member(member))));
-        Ok(())
+        Ok(None)
+    }
+
+    fn delete(&mut self, place: Where, key: &str) -> CommandResult {
+        match place {
+            Where::Here => self.here.delete(key)?,
+            Where::Ring => self.client()?.delete(key)?,
+        }
+        output::line(&format!("deleted {key}"));
+        Ok(None)
     }
 
     fn block_store<'a>(&'a self, ring: &'a Option<Client>) -> &'a dyn BlockStore {
@@ -174,14 +212,25 @@ impl Session {
 
     fn write(&mut self, place: Where, file: &Path, piece: Option<usize>) -> CommandResult {
         let ring = if place == Where::Ring { Some(self.client()?) } else { None };
-        if let (Some(client), None) = (&ring, piece) {
+        let is_test_file = file == Path::new(test_file::NAME);
+        if let (Some(client), None) = (&ring, piece)
+            && !is_test_file
+        {
             let moved = Transfer::new(client).put(file, Under::Hash)?;
             output::line(&moved.key);
             let summary = requests::amount(&moved);
             self.last = Some(moved.key);
             return Ok(Some(summary));
         }
-        let bytes = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
+        if is_test_file && !file.exists() {
+            output::note(&format!("this folder has no {}, so a sample text is written", test_file::NAME));
+        }
+        let bytes = if is_test_file {
+            test_file::read()?
+        } else {
+            fs::read(file).with_context(|| format!("cannot read {}", file.display()))?
+        };
+        let piece = piece.or_else(|| is_test_file.then(|| test_file::piece_size(&bytes)));
         let place = self.block_store(&ring);
         let (root, pieces) = match piece {
             Some(size) => block_store::store_in_pieces(place, &bytes, size)?,
@@ -193,15 +242,14 @@ impl Session {
         Ok(Some(format!("{bytes} in {pieces}")))
     }
 
-    fn read(&mut self, place: Where, key: Option<String>, file: Option<&Path>) -> CommandResult {
-        let key = self.key(key)?;
+    fn read(&mut self, place: Where, key: &str, file: Option<&Path>) -> CommandResult {
         let ring = if place == Where::Ring { Some(self.client()?) } else { None };
         if let (Some(client), Some(file)) = (&ring, file)
-            && !block_store::is_stored_in_pieces(client, &key)?
+            && !block_store::is_stored_in_pieces(client, key)?
         {
-            return Ok(Some(requests::amount(&Transfer::new(client).get(&key, file)?)));
+            return Ok(Some(requests::amount(&Transfer::new(client).get(key, file)?)));
         }
-        let bytes = block_store::read_whole(self.block_store(&ring), &key)?;
+        let bytes = block_store::read_whole(self.block_store(&ring), key)?;
         let summary = output::plural(bytes.len() as u64, "byte");
         match (file, std::str::from_utf8(&bytes)) {
             (Some(file), _) => fs::write(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?,
@@ -260,24 +308,16 @@ fn info(about: &About, form: Form) {
         let port = about.contact.address.port();
         return output::line(&format!("{port},{},{},{}", fields(&own), fields(before), fields(after)));
     }
-    for (name, member) in [("node", &own), ("predecessor", before), ("successors", after)] {
-        output::line(&format!("{name:<10} {}", requests::format_member(member)));
+    let row = |label: &str, text: &str| output::line(&format!("{label:<LABEL_WIDTH$} {text}"));
+    for (label, member) in [("node", &own), ("predecessor", before), ("successors", after)] {
+        row(label, &requests::format_member(member));
     }
     if form == Form::Full {
-        about
-            .successors
-            .iter()
-            .skip(1)
-            .for_each(|member| output::line(&format!("{:<10} {}", "", requests::format_member(member))));
-        output::line(&format!(
-            "{:<10} {}, {}",
-            "stores",
-            output::plural(about.keys as u64, "key"),
-            output::bytes(about.bytes)
-        ));
-        output::line(&format!("{:<10} {} per key", "replicas", about.copies));
-        output::line(&format!("{:<10} {}", "http", about.http));
-        output::line(&format!("{:<10} {}", "process", about.pid));
-        output::line(&format!("{:<10} {}", "contact", about.contact));
+        about.successors.iter().skip(1).for_each(|member| row("", &requests::format_member(member)));
+        row("stores", &format!("{}, {}", output::plural(about.keys as u64, "key"), output::bytes(about.bytes)));
+        row("replicas", &format!("{} per key", about.copies));
+        row("http", &about.http.to_string());
+        row("process", &about.pid.to_string());
+        row("contact", &about.contact.to_string());
     }
 }
