@@ -1,15 +1,18 @@
 //! Tests a real tracker process: its line protocol, crash recovery and shutdown.
 
 use std::io::{BufRead as _, BufReader, Write as _};
-use std::net::TcpStream;
+use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::support::hosts::Hosts;
 use crate::support::http::send;
 use crate::support::processes::signal;
-use crate::support::{Running, finish, folder, rumormill, run};
+use crate::support::{Running, finish, folder, root, rumormill, run, within};
+
+const LIMIT: Duration = Duration::from_secs(60);
 
 /// A running tracker, and the JSON line that it printed when ready.
 pub struct Tracker {
@@ -93,4 +96,60 @@ fn a_tracker_limits_its_nodes_and_those_in_a_reply() {
     let small = Tracker { ready: child.json_line(), child };
     let replies = [7000, 7002, 7004].map(|port| small.send_line(&format!("REG@127.0.0.1:{port}")));
     assert_eq!(replies[1..], ["REG@127.0.0.1:7002#", "NACK@FULL"]);
+}
+
+#[test]
+fn the_walk_through_prints_what_its_page_shows() {
+    let page = std::fs::read_to_string(root().join("docs/start/from-egotracker.md")).unwrap();
+    let blocks = page.split("```").filter_map(|block| block.strip_prefix("console"));
+    // The page uses the default ports, so it gets a host of its own.
+    let hosts = Hosts::new(1);
+    let bash = |script: &str| hosts.run(1, &format!("bash -c {}", shlex::try_quote(script).unwrap())).expect(0).out;
+    let mut servers = Vec::new();
+    let mut function = "";
+    for step in blocks.flat_map(|block| block.split("\n$ ").skip(1)) {
+        let (command, shown) = step.split_once('\n').unwrap_or((step, ""));
+        if let Some(command) = command.strip_suffix(" &") {
+            let mut server = Running::spawn(&mut hosts.shell(1, command)).logged();
+            let ready = server.lines().next().unwrap();
+            assert!(ready.contains(shown), "{command}: {ready}");
+            servers.push(server);
+        } else if command.starts_with("send()") {
+            function = command;
+        } else if command.starts_with("send ") {
+            assert_eq!(bash(&format!("{function}; {command}")).trim(), shown.trim(), "{command}");
+        } else {
+            let lists_all_nodes = || bash(command).matches("127.0.0.1:").count() == 3;
+            assert!(within(LIMIT, lists_all_nodes), "{}", bash(command));
+        }
+    }
+    let overlay = || bash(&format!("{function}; send REG@127.0.0.1:7400"));
+    assert!(within(LIMIT, || overlay().matches('|').count() == 6), "{}", overlay());
+}
+
+#[test]
+fn teardowns_and_duplicate_stale_or_batched_updates_change_nothing() {
+    let folder = folder();
+    let tracker = Tracker::start(folder.path());
+    let link = |cost: u32| format!("@127.0.0.1:7000@127.0.0.1:7002@{cost}|");
+    let update = |hash: u32, id: u32, cost: u32| format!("UPT@{hash:040x}@{id}{}", link(cost));
+    tracker.send_line("REG@127.0.0.1:7000");
+    let (first, duplicate, stale) = (update(1, 7, 10), update(1, 8, 20), update(2, 6, 30));
+    for line in [first.as_str(), &duplicate, &stale, "TRD", "TRD@", "TRD@127.0.0.1:7000"] {
+        assert_eq!(tracker.send_line(line), "", "{line}");
+    }
+    assert_eq!(tracker.send_line(&format!("{}**{}", update(3, 9, 40), update(4, 10, 50))), "NACK@SYNTAX");
+    assert_eq!(tracker.send_line("REG@127.0.0.1:7002"), format!("REG@127.0.0.1:7000@127.0.0.1:7002#{}", link(10)));
+}
+
+#[test]
+fn a_silent_node_that_fails_its_probes_is_removed() {
+    let folder = folder();
+    let mute_echo = TcpListener::bind("127.0.0.1:0").unwrap();
+    let line = "tracker --listen 127.0.0.1:0 --epoch 100ms --json";
+    let mut child = Running::spawn(rumormill(folder.path()).args(line.split(' ')));
+    let tracker = Tracker { ready: child.json_line(), child };
+    let register = format!("REG@127.0.0.1:{}", mute_echo.local_addr().unwrap().port() - 1);
+    assert_eq!(tracker.send_line(&register), format!("{register}#"));
+    assert!(within(LIMIT, || tracker.get("/metrics").contains("\nrumormill_tracker_nodes 0\n")));
 }

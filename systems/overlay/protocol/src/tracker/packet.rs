@@ -9,7 +9,7 @@
 //!                  OVER{@node}[SEG]  NET{@node@node@cost|}[SEG]    the same in lines; SEG: continued in the next line
 //!                  NACK@reason                       a rejection
 //! between nodes    UPT@hash@id{@node@node@cost|}     a forwarded update
-//!                  TRD@                              the link is torn down
+//! to either        TRD@  TRD{@node}                  the receiver closes the connection
 //! ```
 //!
 //! `node` is `host:port` and `cost` has up to six decimals. Lines end with CR LF. Any other input is rejected.
@@ -186,7 +186,7 @@ pub enum Packet {
         /// The reporter.
         by: Option<Node>,
     },
-    /// `TRD@`: the sender tears down its link to the receiver.
+    /// `TRD@`: the sender tears down its connection to the receiver. Nodes after the `@` are ignored.
     TearDown,
     /// `REG{@node}#{...}`: all nodes and links.
     Overlay {
@@ -246,7 +246,8 @@ impl Packet {
         if let Some(reason) = line.strip_prefix("NACK@") {
             return REASONS.iter().find(|(_, word)| *word == reason).map(|(reason, _)| Self::Refused(*reason));
         }
-        (line == "TRD@").then_some(Self::TearDown)
+        let rest = line.strip_prefix("TRD")?;
+        (rest == "@" || read_nodes(rest).is_some()).then_some(Self::TearDown)
     }
 }
 
@@ -447,7 +448,7 @@ mod tests {
             "RMV@",
             "RMV@a:7@",
             "RMV@a:7@b:7@c:7",
-            "TRD",
+            "TRDX",
             "TRD@x",
             "NACK@",
             "NACK@MAYBE",

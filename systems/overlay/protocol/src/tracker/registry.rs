@@ -102,6 +102,7 @@ impl Tracker {
                 self.mark_remove(&node, by, from, now);
                 Reply::done()
             }
+            Some(Packet::TearDown) => Reply::done(),
             _ => Reply::refused(Reason::Syntax),
         }
     }
