@@ -4,10 +4,14 @@ use std::fs;
 
 use serde_json::json;
 
-use crate::support::{CommandOutput, folder, run};
+use crate::support::{CommandOutput, finish, folder, rumormill, run};
 
 fn movies(arguments: &[&str]) -> CommandOutput {
-    run(folder().path(), [&["movies"], arguments].concat())
+    let folder = folder();
+    let mut command = rumormill(folder.path());
+    // Stores announce themselves in these folders, and those of other tests must not be found.
+    command.env_remove("XDG_RUNTIME_DIR").env("TMPDIR", folder.path());
+    finish(command.arg("movies").args(arguments).spawn().unwrap())
 }
 
 #[test]
@@ -69,7 +73,7 @@ fn invalid_input_and_failed_operations_have_different_exit_codes() {
     movies(&["--server", "localhost:80", "find", "#1"]).expect(2).expect_stderr(&["http://"]);
     movies(&["find", "no such movie"]).expect(1).expect_stderr(&["\"no such movie\" is not in the database"]);
     let long = movies(&["find", &"z".repeat(5_000)]).expect(1);
-    assert!(long.err.len() < 200 && long.err.contains("…\" is not in the database"), "{long:#?}");
+    assert!(long.err.len() < 300 && long.err.contains("…\" is not in the database"), "{long:#?}");
     movies(&["--server", "http://127.0.0.1:9", "find", "#1"]).expect(1).expect_stderr(&["is the front end up?"]);
 }
 
@@ -104,8 +108,10 @@ fn find_handles_accents_and_control_characters() {
 fn ambiguous_title_prompts_until_a_valid_choice_is_entered() {
     let folder = data("2,Jumanji (1995)\n838,Emma (1996)\n26958,Emma (1996)\n", "1,26958,3\n");
     fs::write(folder.path().join("keys"), "average\nEmma (1996)\n3\n#2\n2\n").unwrap();
-    let mut command = crate::support::rumormill(folder.path());
-    command.args(["movies", "--data", ".", "--user", "7"]).stdin(fs::File::open(folder.path().join("keys")).unwrap());
+    let mut command = rumormill(folder.path());
+    command
+        .args(["movies", "--private", "--data", ".", "--user", "7"])
+        .stdin(fs::File::open(folder.path().join("keys")).unwrap());
     let out = String::from_utf8(command.output().unwrap().stdout).unwrap();
     assert!(
         out.contains("2. Emma (1996), 1 rating (#26958)") && out.contains("Emma (1996): 3.00 from 1 rating"),
@@ -121,4 +127,27 @@ fn on_demand_import_returns_correct_ratings() {
     let movies = |arguments: &[&str]| run(folder.path(), [&["movies", "--data", "."], arguments].concat());
     assert_eq!(movies(&["average", "Part 3"]).expect(0).out, "Part 3: 2.50 from 3,000 ratings\n");
     assert!(movies(&["--user", "12", "rate", "#3", "5"]).expect(0).out.contains("replacing 3"));
+}
+
+#[test]
+fn an_unknown_title_suggests_others() {
+    for typed in ["Toy Stroy", "toystory", "Boy Story"] {
+        movies(&["find", typed]).expect(1).expect_stderr(&["did you mean \"Toy Story (1995)\""]);
+    }
+    let hint = movies(&["find", "Zardoz"]).expect(1).expect_stderr(&["sample", "--data"]).err;
+    let suggested: Vec<&str> = hint.split('"').skip(3).step_by(2).collect();
+    assert_eq!(suggested.len(), 3, "{hint}");
+    for title in suggested {
+        movies(&["average", title]).expect(0).expect_stderr(&["ratings are generated"]);
+    }
+
+    // This catalogue is longer than one reply can list.
+    let catalogue: String = (2..200).map(|id| format!("{id},Part {id}\n")).collect();
+    let folder = data(&format!("1,Wild Strawberries\n{catalogue}"), "1,1,4\n");
+    let average = |title| run(folder.path(), ["movies", "--data", ".", "average", title]);
+    for typed in ["Mild Strawberries", "Wilt Strawberies"] {
+        average(typed).expect(1).expect_stderr(&["did you mean \"Wild Strawberries\"?"]);
+    }
+    average("Zardoz").expect(1).expect_stderr(&["try \"Part 10\""]);
+    assert_eq!(average("#1").expect(0).err, "", "a user's own ratings are not called generated");
 }

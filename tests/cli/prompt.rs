@@ -2,12 +2,13 @@
 #![cfg(target_os = "linux")]
 
 use std::io::{Read, Write};
+use std::path::Path;
 use std::process::{ChildStdin, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::support::{Running, eventually, finish, folder, rumormill};
+use crate::support::{Running, eventually, finish, folder, root, rumormill, within};
 
 /// The timeout after which the prompt is considered hung.
 const LIMIT: Duration = Duration::from_secs(30);
@@ -27,8 +28,10 @@ struct Terminal {
 }
 
 impl Terminal {
-    fn open(arguments: &str) -> Self {
+    /// Runs a command that finds only the servers of other commands with the same `folder`.
+    fn open(folder: &Path, arguments: &str) -> Self {
         let mut command = Command::new("script");
+        command.current_dir(folder).env_remove("XDG_RUNTIME_DIR").env("TMPDIR", folder);
         command
             .args(["--quiet", "--flush", "--return", "--command"])
             .arg(format!("stty cols 80 rows 24; exec \"$RUMORMILL\" {arguments}"))
@@ -76,7 +79,8 @@ impl Terminal {
 
 #[test]
 fn tab_completes_actions_and_titles() {
-    let mut terminal = Terminal::open("movies");
+    let folder = folder();
+    let mut terminal = Terminal::open(folder.path(), "movies --private");
     terminal.shows(&["your user id: "]);
     terminal.press("f\t");
     terminal.shows(&["f"]);
@@ -105,7 +109,8 @@ fn tab_completes_actions_and_titles() {
 
 #[test]
 fn arrow_up_recalls_earlier_answers_to_the_same_prompt() {
-    let mut terminal = Terminal::open("movies --user 7");
+    let folder = folder();
+    let mut terminal = Terminal::open(folder.path(), "movies --private --user 7");
     terminal.shows(&["action: "]);
     terminal.press("rate\r");
     terminal.shows(&["movie: "]);
@@ -127,7 +132,8 @@ fn arrow_up_recalls_earlier_answers_to_the_same_prompt() {
 
 #[test]
 fn ctrl_c_exits_only_at_top_level_prompt() {
-    let mut terminal = Terminal::open("movies --user 7");
+    let folder = folder();
+    let mut terminal = Terminal::open(folder.path(), "movies --private --user 7");
     terminal.shows(&["action: "]);
     terminal.press("find\r");
     terminal.shows(&["movie: "]);
@@ -141,9 +147,66 @@ fn ctrl_c_exits_only_at_top_level_prompt() {
 fn piped_session_prints_only_results() {
     let folder = folder();
     let mut command = rumormill(folder.path());
-    let mut child = command.args(["movies", "--user", "7"]).stdin(Stdio::piped()).spawn().unwrap();
+    let mut child = command.args(["movies", "--private", "--user", "7"]).stdin(Stdio::piped()).spawn().unwrap();
     child.stdin.take().unwrap().write_all(b"average\n#1\nquit\n").unwrap();
     let output = finish(child).expect(0);
     assert_eq!(output.out.lines().last(), Some("The Clockmaker's Orchard (1987): 4.25 from 10 ratings"), "{output:#?}");
     assert!(!output.out.contains(['\x1b', '?']) && output.err.is_empty(), "{output:#?}");
+}
+
+/// Each transcript on the page runs in its own terminal, while the earlier ones stay open.
+#[test]
+fn the_walk_through_for_movie_ratings_works() {
+    const PROMPTS: [&str; 5] = ["your user id: ", "action: ", "movie: ", "rating, 0 to 5: ", "server: "];
+    let page = std::fs::read_to_string(root().join("docs/start/from-movie-ratings.md")).unwrap();
+    let folder = folder();
+    let mut terminals = Vec::new();
+    for transcript in page.split("```console\n$ rumormill ").skip(1) {
+        let mut lines = transcript.lines().take_while(|line| *line != "```");
+        let mut terminal = Terminal::open(folder.path(), lines.next().unwrap());
+        for line in lines {
+            match PROMPTS.into_iter().find(|prompt| line.starts_with(prompt)) {
+                Some(prompt) => {
+                    terminal.shows(&[prompt]);
+                    terminal.press(&format!("{}\r", &line[prompt.len()..]));
+                }
+                None => terminal.shows(&[line.trim_end_matches("...")]),
+            }
+        }
+        terminal.shows(&["action: "]);
+        assert!(terminal.all.contains("--overload 0.2"), "{}", terminal.all);
+        terminals.push(terminal);
+    }
+    assert_eq!(terminals.len(), 2);
+    assert!(terminals[0].all.contains("ratings are generated"));
+    assert!(has_store(folder.path()));
+    for mut terminal in terminals {
+        terminal.press("quit\r");
+        assert_eq!(terminal.ends(), 0);
+    }
+    assert!(!has_store(folder.path()));
+}
+
+#[test]
+fn a_prompt_shares_its_data_until_its_terminal_closes() {
+    let folder = folder();
+    std::fs::write(folder.path().join("movies.csv"), "movieId,title\n5,Alien (1979)\n").unwrap();
+    std::fs::write(folder.path().join("ratings.csv"), "userId,movieId,rating\n1,5,4\n").unwrap();
+    let mut first = Terminal::open(folder.path(), "movies --data . --overload 0.5 --user 1");
+    first.shows(&["overloaded for 50 %", "action: "]);
+    first.press("change\r");
+    first.shows(&["server: "]);
+    first.press("9\r");
+    first.shows(&["INVALID: there is no server 9", "server: "]);
+    let mut second = Terminal::open(folder.path(), "movies average Alien --repeat 200");
+    second.shows(&["4.00 from 1 rating", "of 200 calls"]);
+    assert!(!second.all.contains("\n0 of 200"), "{}", second.all);
+    drop(first);
+    assert!(within(LIMIT, || !has_store(folder.path())));
+}
+
+/// Whether this temporary folder holds the data of a store, which removes it when it stops.
+fn has_store(folder: &Path) -> bool {
+    let mut names = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name());
+    names.any(|name| name.to_string_lossy().starts_with("rumormill-store-"))
 }

@@ -56,8 +56,8 @@ fn the_ratings_scenario_works_with_non_interactive_commands() {
     for server in ["2", "3"] {
         act(&["change", server, "offline"]).expect(0);
     }
-    view().expect(1).expect_stderr(&["all servers are busy: try again later"]);
-    act(&["rate", "#1", "2"]).expect(1).expect_stderr(&["all servers are busy"]);
+    view().expect(1).expect_stderr(&["all servers are currently busy: try again later"]);
+    act(&["rate", "#1", "2"]).expect(1).expect_stderr(&["all servers are currently busy"]);
     let states = act(&["change"]).expect(0).json();
     assert!(states["servers"].as_array().unwrap().iter().all(|server| server["state"] == "offline"), "{states}");
     for server in ["1", "2", "3"] {
@@ -95,7 +95,7 @@ fn the_ratings_scenario_works_at_the_prompt() {
         "you rated it 4.5",
         "server 2: status changed",
         "server 3: status changed from online to offline",
-        "all servers are busy: try again later",
+        "all servers are currently busy: try again later",
         "server 1: status changed from offline to online",
         "server 2: ",
         "server 3: ",
@@ -148,4 +148,26 @@ fn a_frozen_server_is_listed_as_unreachable_and_is_not_changed() {
     refused.expect(1).expect_stderr(&["server 3 is unreachable"]);
     let all_online = || change(&[]).out == "server 1: online\nserver 2: online\nserver 3: online\n";
     assert!(within(Duration::from_secs(30), all_online), "{:#?}", change(&[]));
+}
+
+#[test]
+fn the_client_finds_the_running_store_that_has_movies() {
+    let folder = folder();
+    let isolated = || {
+        let mut command = rumormill(folder.path());
+        command.env_remove("XDG_RUNTIME_DIR").env("TMPDIR", folder.path());
+        command
+    };
+    let act = |words: &[&str]| finish(isolated().args(["movies", "--user=1"]).args(words).spawn().unwrap());
+    let _empty = Store::start(isolated(), &["--replicas=1", "--token=one"]);
+    act(&["view", "Toy Story"]).expect(0).expect_stderr(&["has no movies", "--sample"]);
+
+    let store = Store::start(isolated(), &["--replicas=1", "--token=two", "--sample"]);
+    act(&["rate", "Toy Story", "1"]).expect(0).expect_stderr(&[&format!("sharing the servers at {}", store.url())]);
+    act(&["view", "Toy Story"]).expect(0).expect_stdout(&["you rated it 1.0"]);
+    act(&["view", "Toy Story", "--private"]).expect(0).expect_stdout(&["you rated it 3.5"]);
+    act(&["view", "Toy Stroy"]).expect(1).expect_stderr(&["did you mean \"Toy Story (1995)\""]);
+
+    let other = Store::start(isolated(), &["--replicas=1", "--sample"]);
+    act(&["view", "Toy Story"]).expect(2).expect_stderr(&["choose one", &store.url(), &other.url()]);
 }

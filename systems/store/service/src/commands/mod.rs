@@ -42,7 +42,7 @@ usage or an ambiguous title.
 
 Examples:
   rumormill movies
-  rumormill movies average \"The Clockmaker's Orchard (1987)\"
+  rumormill movies average \"Toy Story\"
   rumormill movies --data ml-latest-small average \"Toy Story (1995)\" --json
   rumormill movies --server http://127.0.0.1:40123 --user 7 rate \"#1\" 4.5"
 )]

@@ -62,6 +62,10 @@ impl Servers for OnDemand {
         self.servers.query(query)
     }
 
+    fn matching_titles(&mut self, text: &str) -> Result<Vec<String>, ServersError> {
+        self.servers.matching_titles(text)
+    }
+
     fn services(&mut self) -> Result<Vec<Service>, ServersError> {
         self.servers.services()
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use rumormill_store_protocol::Service;
 use rumormill_store_protocol::apps::ratings::{Answer, Average, Counts, Movie, MovieId, Query, Score, Update, UserId};
 use serde_json::{Value, json};
+use ureq::http::header::AUTHORIZATION;
 use ureq::http::{Method, Request};
 
 use super::servers::{ServerState, Servers, ServersError};
@@ -22,6 +23,8 @@ pub struct Remote {
     base: String,
     /// The session token, which is sent with every request.
     token: Option<String>,
+    /// The access token to send if this process has none.
+    access_token: Option<String>,
 }
 
 impl Remote {
@@ -30,6 +33,10 @@ impl Remote {
     /// # Errors
     /// If the URL does not begin with `http://`.
     pub fn at(url: &str) -> Result<Self, ServersError> {
+        Self::new(url, None, TIMEOUT)
+    }
+
+    pub(crate) fn new(url: &str, access_token: Option<String>, timeout: Duration) -> Result<Self, ServersError> {
         let base = url.trim_end_matches('/').to_string();
         if !base.starts_with("http://") {
             let why = format!("{url}: a server's address begins with http://, as `rumormill store up` prints it");
@@ -37,7 +44,7 @@ impl Remote {
         }
         // Bypass the proxy for loopback addresses, because it would resolve them to its own machine.
         let proxy = ureq::Proxy::try_from_env().filter(|_| !is_local(&base));
-        Ok(Self { agent: client::config(TIMEOUT).proxy(proxy).build().into(), base, token: None })
+        Ok(Self { agent: client::config(timeout).proxy(proxy).build().into(), base, token: None, access_token })
     }
 
     fn ask(&mut self, method: Method, path: &str, body: Option<Value>) -> Result<(u16, Value), ServersError> {
@@ -47,6 +54,9 @@ impl Remote {
         let mut request = Request::builder().method(method).uri(format!("{}{path}", self.base));
         if let Some(token) = &self.token {
             request = request.header(SESSION, token);
+        }
+        if let Some(token) = &self.access_token {
+            request = request.header(AUTHORIZATION, format!("Bearer {token}"));
         }
         let text = body.map_or_else(String::new, |body| body.to_string());
         let request = request.header("content-type", "application/json").body(text);

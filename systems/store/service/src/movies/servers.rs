@@ -17,6 +17,17 @@ pub trait Servers {
     /// If no server answers.
     fn query(&mut self, query: Query) -> Result<Answer, ServersError>;
 
+    /// Returns only the titles of the movies that [`Query::Find`] finds, for which no ratings need to be loaded.
+    ///
+    /// # Errors
+    /// If no server answers.
+    fn matching_titles(&mut self, text: &str) -> Result<Vec<String>, ServersError> {
+        match self.query(Query::Find(text.into()))? {
+            Answer::Movies { found, .. } => Ok(found.iter().map(|(movie, _)| movie.to_string()).collect()),
+            _ => Ok(Vec::new()),
+        }
+    }
+
     /// Returns each server's service state, starting with server 1. An unreachable server counts as offline.
     ///
     /// # Errors
@@ -71,7 +82,7 @@ impl ServerState {
 #[non_exhaustive]
 pub enum ServersError {
     /// No server accepts calls at present. The call was not executed.
-    #[error("all servers are busy: try again later")]
+    #[error("all servers are currently busy: try again later")]
     Busy,
     /// No server has this number.
     #[error("there is no server {number}; servers are numbered 1 to {servers}")]

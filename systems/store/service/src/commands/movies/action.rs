@@ -5,6 +5,7 @@ use rumormill_store_protocol::Service;
 use rumormill_store_protocol::apps::ratings::{Answer, Average, Movie, MovieId, Query, Score, Update, UserId};
 use serde_json::{Value, json};
 
+use super::hints;
 use crate::movies::{ServerState, Servers, ServersError};
 use rumormill_cli::output;
 
@@ -29,8 +30,8 @@ pub(super) struct Outcome {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ActionError {
     /// There is no such movie.
-    #[error("{} is not in the database", quoted(.0))]
-    Unknown(String),
+    #[error("{} is not in the database; {hint}", quoted(title))]
+    Unknown { title: String, hint: String },
     /// Several movies have this title.
     #[error("{}", which(title, found, *total, false))]
     Several { title: String, found: Vec<(Movie, Average)>, total: u32 },
@@ -43,7 +44,7 @@ pub(super) enum ActionError {
 const SHOWN: usize = 80;
 
 /// Quotes user input, truncating it if it is long.
-fn quoted(title: &str) -> String {
+pub(super) fn quoted(title: &str) -> String {
     let mut shown: String = title.chars().take(SHOWN).collect();
     if shown.len() < title.len() {
         shown.push('…');
@@ -74,18 +75,16 @@ pub(super) fn which(title: &str, found: &[(Movie, Average)], total: u32, is_prom
 
 /// Resolves `text` to a single movie. It is either `#ID` or a title with an optional year.
 pub(super) fn movie(servers: &mut dyn Servers, text: &str) -> Result<(Movie, Average), ActionError> {
-    let unknown = || ActionError::Unknown(text.to_string());
-    let query = match text.strip_prefix('#') {
-        Some(id) => Query::Movie(MovieId(id.parse().map_err(|_| unknown())?)),
-        None => Query::Find(text.to_string()),
+    let answer = match text.strip_prefix('#').map(str::parse) {
+        Some(Ok(id)) => servers.query(Query::Movie(MovieId(id)))?,
+        Some(Err(_)) => Answer::UnknownMovie,
+        None => servers.query(Query::Find(text.to_string()))?,
     };
-    match servers.query(query)? {
-        Answer::Movies { mut found, total } => match (found.len(), total) {
-            (0, _) => Err(unknown()),
-            (1, 1) => Ok(found.remove(0)),
-            _ => Err(ActionError::Several { title: text.to_string(), found, total }),
-        },
-        _ => Err(unknown()),
+    let title = text.to_string();
+    match answer {
+        Answer::Movies { mut found, total: 1 } if found.len() == 1 => Ok(found.remove(0)),
+        Answer::Movies { found, total } if !found.is_empty() => Err(ActionError::Several { title, found, total }),
+        _ => Err(ActionError::Unknown { title, hint: hints::for_unknown(servers, text) }),
     }
 }
 
@@ -148,7 +147,7 @@ fn outcome(action: Action, movie: &Movie, user: UserId, answer: Answer) -> Resul
             };
             (text, json!({ "user": user, "before": before.map(Score::stars) }))
         }
-        _ => return Err(ActionError::Unknown(movie.to_string())),
+        _ => return Err(ActionError::Unknown { title: movie.to_string(), hint: "try again".into() }),
     })
 }
 

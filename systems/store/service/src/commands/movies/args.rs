@@ -7,18 +7,21 @@ use clap::{Args, Subcommand};
 /// `rumormill movies ...`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct MoviesArgs {
-    /// A MovieLens data set: a folder or a zip archive [default: a small synthetic sample]
+    /// A MovieLens data set: a folder or a zip archive [default: a small sample with generated ratings]
     #[arg(long, global = true, value_name = "DIR", conflicts_with = "server")]
     pub(crate) data: Option<PathBuf>,
-    /// The front end of a running store [default: three temporary servers in this process]
+    /// The front end of a running store [default: your running store with movies, or else three new servers]
     #[arg(long, global = true, value_name = "URL")]
     pub(crate) server: Option<String>,
-    /// The fraction of calls that each server rejects as overloaded (without --server)
+    /// Use three servers in this process, which no other client shares
+    #[arg(long, global = true, conflicts_with = "server")]
+    pub(crate) private: bool,
+    /// Start servers that each reject this fraction of calls as overloaded, such as 0.2 (without --server)
     #[arg(long, global = true, value_name = "FRACTION", default_value_t = 0.0, hide_default_value = true)]
     pub(crate) overload: f64,
-    /// The random seed that selects the rejected calls
-    #[arg(long, global = true, value_name = "N", default_value_t = 1)]
-    pub(crate) seed: u64,
+    /// The random seed that selects the rejected calls; implies --private [default: 1]
+    #[arg(long, global = true, value_name = "N")]
+    pub(crate) seed: Option<u64>,
     /// Your user id, a whole number; prompted for if it is needed
     #[arg(long, global = true, value_name = "ID")]
     pub(crate) user: Option<u64>,

@@ -2,6 +2,8 @@
 
 mod action;
 mod args;
+mod connect;
+mod hints;
 mod shell;
 
 use std::mem::take;
@@ -12,42 +14,60 @@ use rumormill_store_protocol::apps::ratings::{Answer, Counts, Query, Update, Use
 use serde_json::json;
 
 use crate::movies::data::{DataError, Spool};
-use crate::movies::{Embedded, OnDemand, Remote, Servers, ServersError};
+use crate::movies::{Servers, ServersError};
 use action::{Action, ActionError, Outcome};
 use args::ActionArgs;
 pub(crate) use args::MoviesArgs;
+use connect::Origin;
 use rumormill_cli::bar::Bar;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
 /// Number of ratings buffered before they are imported. With embedded servers, a larger data set is imported on demand.
 const EAGER_RATINGS_MAX: u64 = 20_000;
 
+/// Maximum number of attempts at a call that the user did not ask for, while all servers are busy.
+const BRIEF_ATTEMPTS: usize = 4;
+
 /// Runs one action, or the interactive shell.
 pub(super) fn movies(args: &MoviesArgs) -> CommandResult {
-    let mut servers = open(args)?;
-    match &args.action {
-        Some(action) => run_action(args, action, &mut *servers),
-        None => {
-            shell::Shell::new(servers).map_err(Failure::Run)?.run(args.user);
-            Ok(Exit::Success)
-        }
+    let (mut servers, origin) = connect::open(args)?;
+    let Some(action) = &args.action else {
+        greet(args, &origin, &mut *servers);
+        shell::Shell::new(servers).map_err(Failure::Run)?.run(args.user);
+        return Ok(Exit::Success);
+    };
+    if let (Origin::Found(_), Some(line)) = (&origin, origin.describe()) {
+        output::note(&output::quiet(&line));
     }
+    let exit = run_action(args, action, &mut *servers)?;
+    match action {
+        ActionArgs::View { .. } | ActionArgs::Average { .. } if hints::is_sample(&mut *servers) => {
+            output::note(&output::quiet(hints::GENERATED));
+        }
+        ActionArgs::Rate { .. } | ActionArgs::Delete { .. } if matches!(origin, Origin::Private) => {
+            output::note(&output::quiet(
+                "this command's servers exit with it; `rumormill store up --sample` keeps running",
+            ));
+        }
+        _ => {}
+    }
+    Ok(exit)
 }
 
-fn open(args: &MoviesArgs) -> Result<Box<dyn Servers>, Failure> {
-    if let Some(url) = &args.server {
-        return Ok(Box::new(Remote::at(url).map_err(Failure::input)?));
+/// Says which servers and data the prompt uses.
+fn greet(args: &MoviesArgs, origin: &Origin, servers: &mut dyn Servers) {
+    if let Some(line) = origin.describe() {
+        output::line(&line);
     }
-    let mut servers = Embedded::start(args.overload, args.seed).map_err(Failure::input)?;
-    let bar = Bar::new();
-    let data = read(args.data.as_deref(), &bar).map_err(Failure::input)?;
-    if data.count > EAGER_RATINGS_MAX {
-        import(&mut servers, imports(data.movies.clone(), Vec::new()), |_| {}).map_err(Failure::input)?;
-        bar.clear();
-        return Ok(Box::new(OnDemand::new(servers, data)));
+    if args.overload > 0.0 && !matches!(origin, Origin::Named) {
+        output::line(&format!("each server is overloaded for {:.0} % of its calls", args.overload * 100.0));
+    } else {
+        output::line("to overload the servers for 20 % of their calls, start them with --overload 0.2");
     }
-    fill(&mut servers, &data, &bar).map_err(Failure::input)?;
-    Ok(Box::new(servers))
+    if hints::is_sample(servers) {
+        output::line(hints::GENERATED);
+        output::line(&format!("movies to try: {}", hints::listed(hints::WELL_KNOWN)));
+    }
 }
 
 /// Reads the data set in a folder or zip archive, or the built-in sample if `path` is `None`.
@@ -109,6 +129,12 @@ fn retry_while_busy(mut call: impl FnMut() -> Result<Answer, ServersError>) -> R
     }
 }
 
+/// Retries a call a few times while all servers are busy, which outlasts a random overload but not offline servers.
+fn retry_briefly<T>(call: impl FnMut() -> Result<T, ServersError>) -> Result<T, ServersError> {
+    let mut results = std::iter::repeat_with(call).take(BRIEF_ATTEMPTS);
+    results.find(|result| !matches!(result, Err(ServersError::Busy))).unwrap_or(Err(ServersError::Busy))
+}
+
 fn run_action(args: &MoviesArgs, action: &ActionArgs, servers: &mut dyn Servers) -> CommandResult {
     let (text, action) = match action {
         ActionArgs::Find { movie } => (movie, Action::Find),
@@ -139,9 +165,6 @@ fn run_action(args: &MoviesArgs, action: &ActionArgs, servers: &mut dyn Servers)
     };
     let outcome = action.execute(servers, &movie, user).map_err(failure)?;
     print(args, &outcome);
-    if args.server.is_none() && matches!(action, Action::Rate(_) | Action::Delete) {
-        output::note(&output::quiet("this command's servers exit with it; use --server URL for a running store"));
-    }
     Ok(Exit::Success)
 }
 

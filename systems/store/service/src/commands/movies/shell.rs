@@ -14,7 +14,7 @@ use rustyline::validate::Validator;
 use rustyline::{CompletionType, Config, Context, Editor, Helper};
 
 use super::action::{self, Action, ActionError};
-use crate::movies::Servers;
+use crate::movies::{Servers, ServersError};
 use rumormill_cli::output;
 
 const MENU: &str = "find      year and genres of a movie
@@ -191,13 +191,16 @@ impl Shell {
     fn change(&mut self) -> Result<(), PromptError> {
         let shown = action::change(&mut **self.servers.borrow_mut(), None, None);
         output::line(&shown.map_or_else(|error| error.to_string(), |outcome| outcome.text));
-        let server = loop {
-            match self.ask("server: ", PromptKind::Number)?.parse() {
-                Ok(number) => break number,
-                Err(_) => output::line("INVALID: expected a server's number, for example 1"),
+        let outcome = loop {
+            let Ok(server) = self.ask("server: ", PromptKind::Number)?.parse() else {
+                output::line("INVALID: expected a server's number, for example 1");
+                continue;
+            };
+            match action::change(&mut **self.servers.borrow_mut(), Some(server), None) {
+                Err(error @ ServersError::NoSuchServer { .. }) => output::line(&format!("INVALID: {error}")),
+                outcome => break outcome,
             }
         };
-        let outcome = action::change(&mut **self.servers.borrow_mut(), Some(server), None);
         output::line(&outcome.map_or_else(|error| error.to_string(), |outcome| outcome.text));
         Ok(())
     }

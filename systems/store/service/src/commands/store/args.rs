@@ -19,7 +19,7 @@ Processes that exit are restarted. Ctrl-C stops all of them.
 
 Examples:
   rumormill store up --replicas 3
-  rumormill store up --sample                   and then: rumormill movies --server URL
+  rumormill store up --sample                   and then: rumormill movies
   rumormill store up --replicas 5 --front-ends 2 --dir shop --ack f+1
   rumormill store up --spares 1                 and then: rumormill store add 5
   rumormill store up --redis 127.0.0.1:6380    and then: redis-cli -p 6380")]
@@ -115,7 +115,7 @@ pub(crate) struct UpArgs {
     /// Import a MovieLens data set from this folder or zip archive
     #[arg(long, value_name = "MOVIES")]
     pub(crate) data: Option<PathBuf>,
-    /// Import the built-in synthetic sample of movies and ratings
+    /// Import the built-in sample of movies, with generated ratings
     #[arg(long, conflicts_with = "data")]
     pub(crate) sample: bool,
     /// Run each front end in its own process, so that it survives its replica

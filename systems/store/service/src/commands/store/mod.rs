@@ -8,7 +8,7 @@ mod init;
 mod members;
 mod ports;
 mod serve;
-mod server;
+pub(super) mod server;
 mod up;
 
 pub(crate) use args::StoreCommand;

@@ -72,14 +72,14 @@ impl Server {
 }
 
 /// Returns this user's running stores on this machine.
-fn running_stores() -> Vec<RunningService> {
+pub(crate) fn running_stores() -> Vec<RunningService> {
     let mut services = running_services(&announcements());
     services.retain(|service| service.kind == ServiceKind::Store);
     services
 }
 
 /// Returns the URL of the only running store.
-fn only(stores: &[RunningService]) -> anyhow::Result<String> {
+pub(crate) fn only(stores: &[RunningService]) -> anyhow::Result<String> {
     match stores {
         [] => {
             bail!("no store runs on this machine; start one with `rumormill store up`, or name one with --server URL")

@@ -97,7 +97,7 @@ impl Data {
         Ok(Self { movies, ratings })
     }
 
-    /// The built-in synthetic sample.
+    /// The built-in sample: well-known and invented titles, with generated ratings.
     ///
     /// # Errors
     /// Never: it is parsed like any other data, and a test checks it.
