@@ -1,5 +1,8 @@
 //! `rumormill snoop` and `rumormill keygen`, without a broker.
 
+#[cfg(target_os = "linux")]
+mod miros;
+
 use std::net::TcpListener;
 use std::time::Duration;
 
@@ -43,19 +46,6 @@ fn snoop_exits_when_its_output_pipe_closes() {
     let mut child = Running::spawn(&mut command);
     drop(child.stdout.take());
     assert_eq!(child.exits_within(Duration::from_secs(30)).code(), Some(0));
-}
-
-#[test]
-fn lan_command_redacts_broker_passwords() {
-    let folder = folder();
-    let known = r#"{"addresses": ["127.0.0.2"], "amqp_urls": [], "time_out_in_minutes": 30}"#;
-    std::fs::write(folder.path().join(".miros_rabbitmq_lan_cache.json"), known).unwrap();
-    let output = run(folder.path(), ["lan", "--broker", "amqp://bob:hunter2@127.0.0.1:1", "--json"]).expect(0);
-    assert!(
-        output.json()["others"][0]["url"].as_str().unwrap().starts_with("amqp://bob:***@127.0.0.2:1/%2F"),
-        "{output:#?}"
-    );
-    assert!(output.json()["this"]["address"].is_string() && !output.out.contains("hunter2"), "{output:#?}");
 }
 
 #[test]

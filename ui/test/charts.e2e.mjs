@@ -141,7 +141,7 @@ async function stoppedCharts(lab, thermostat) {
   });
 }
 
-/** A wrong key and an unreachable broker are reported. The broker error links to its management page. */
+/** A wrong key and an unreachable broker are reported. */
 async function connectionErrors(lab, thermostat) {
   const other = thermostat.key.replace(/^./, (letter) => (letter === "A" ? "B" : "A"));
   await joinNetwork(lab, { place: thermostat.place, key: other });
@@ -158,8 +158,8 @@ async function connectionErrors(lab, thermostat) {
     lab.is("no-states", new RegExp(`${address}.*again`)),
   );
   const link = lab.page.locator(id("link-management"));
-  await holds("the broker's management page is linked", async () => {
-    return (await link.getAttribute("href")) === "http://127.0.0.1:15672";
+  await holds("a management page that does not exist is not linked", async () => {
+    return (await link.count()) === 0;
   });
   await holds("the broker's password is not shown", async () => {
     const { body } = await ask(lab.page, `runs/${(await openRun(lab.page)).id}`);

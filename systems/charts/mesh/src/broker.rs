@@ -91,6 +91,9 @@ pub struct Broker {
     is_tls: bool,
     /// A file of CA certificates to trust instead of the public roots.
     authorities: Option<PathBuf>,
+    /// Options of Python's AMQP client, which only [`Broker::url`] uses.
+    connection_attempts: u16,
+    heartbeat_interval: u16,
 }
 
 impl Broker {
@@ -125,7 +128,9 @@ impl Broker {
         let (userinfo, port) = (&self.userinfo, self.port());
         let inner = utf8_percent_encode(self.open.get_virtual_host(), NON_ALPHANUMERIC);
         let scheme = if self.is_tls { "amqps" } else { "amqp" };
-        format!("{scheme}://{userinfo}@{host}:{port}/{inner}?connection_attempts=3&heartbeat_interval=3600")
+        let Self { connection_attempts, heartbeat_interval, .. } = self;
+        let query = format!("connection_attempts={connection_attempts}&heartbeat_interval={heartbeat_interval}");
+        format!("{scheme}://{userinfo}@{host}:{port}/{inner}?{query}")
     }
 
     pub(crate) fn user(&self) -> &str {
@@ -170,6 +175,9 @@ impl FromStr for Broker {
             return Err(wrong("a virtual host has at most 255 bytes".into()));
         }
         let mut authorities = None;
+        // The defaults of miros-rabbitmq.
+        let mut connection_attempts = 3;
+        let mut heartbeat_interval = 3_600;
         for (name, value) in query.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, ""))) {
             match (name, value.parse::<u16>()) {
                 ("heartbeat", Ok(0)) => _ = open.heartbeat(0),
@@ -177,6 +185,8 @@ impl FromStr for Broker {
                 ("heartbeat", Err(_)) => {
                     return Err(wrong("heartbeat needs 0 to 65535 seconds, as in ?heartbeat=60".into()));
                 }
+                ("connection_attempts", Ok(count)) => connection_attempts = count,
+                ("heartbeat_interval", Ok(seconds)) => heartbeat_interval = seconds,
                 ("cacertfile", _) => authorities = Some(plain(value).map(|path: String| PathBuf::from(path))?),
                 _ => {}
             }
@@ -190,6 +200,8 @@ impl FromStr for Broker {
             userinfo: userinfo.into(),
             is_tls: text.get(..6).is_some_and(|it| it.eq_ignore_ascii_case("amqps:")),
             authorities,
+            connection_attempts,
+            heartbeat_interval,
         })
     }
 }

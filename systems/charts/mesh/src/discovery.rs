@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::process::Stdio;
 use std::time::Duration;
 
 use if_addrs::{IfAddr, get_if_addrs};
 use rumormill_net::lan::{self, NoMulticast, Presence};
 use tokio::net::{TcpStream, lookup_host};
+use tokio::process::Command;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -25,6 +27,9 @@ const CONCURRENT_PROBES_MAX: usize = 128;
 /// The probe timeout for configured hosts. It exceeds the local one, because their names may need a DNS lookup.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 const LOCAL_PROBE_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// How long hosts have to answer a broadcast ping, as in miros-rabbitmq.
+const PING_DURATION: Duration = Duration::from_secs(2);
 
 /// The prefix length of the largest subnet that is scanned, which has 254 hosts.
 const PREFIX_MIN: u8 = 24;
@@ -56,7 +61,7 @@ impl Search {
     /// Returns the addresses at which this method finds a listener on `port`.
     pub(crate) async fn addresses(self, at: Ipv4Addr, port: u16) -> Result<BTreeSet<Ipv4Addr>, NoMulticast> {
         let hosts = match self {
-            Self::Neighbors => neighbors(&fs::read_to_string("/proc/net/arp").unwrap_or_default()),
+            Self::Neighbors => known_neighbors(),
             Self::Subnet => subnet(at, prefix_of(at)).map(|address| address.to_string()).collect(),
             Self::Mdns => {
                 let found = lan::services(BROKERS, at.into()).await?;
@@ -84,6 +89,27 @@ impl Links {
     pub async fn find(at: IpAddr) -> Result<Vec<Contact>, NoMulticast> {
         lan::nodes(PROGRAMS, at).await
     }
+}
+
+/// Pings the broadcast address of a small subnet, so that the hosts that answer enter the ARP table.
+pub(crate) async fn ping_broadcast(here: Ipv4Addr) {
+    let prefix = prefix_of(here);
+    // The two smallest subnets have no broadcast address.
+    if here.is_loopback() || !(PREFIX_MIN..=30).contains(&prefix) {
+        return;
+    }
+    let broadcast = Ipv4Addr::from(u32::from(here) | (u32::MAX >> prefix));
+    // Sending ICMP may need a privilege, which the system's `ping` has.
+    let mut ping = Command::new("ping");
+    ping.args(["-n", "-c", "2", "-b"]).arg(broadcast.to_string()).kill_on_drop(true);
+    ping.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    // Without `ping` or an answer, the table still has the hosts that were recently contacted.
+    let _ = timeout(PING_DURATION, ping.status()).await;
+}
+
+/// Returns the addresses in this machine's ARP table (Linux only).
+pub(crate) fn known_neighbors() -> Vec<String> {
+    neighbors(&fs::read_to_string("/proc/net/arp").unwrap_or_default())
 }
 
 /// Returns the resolved entries of Linux's ARP table (proc_net(5), `arp`).

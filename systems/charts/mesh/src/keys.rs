@@ -7,6 +7,9 @@ use std::time::Duration;
 
 use fernet::Fernet;
 
+/// The number of characters in a key.
+const KEY_LENGTH: usize = 44;
+
 /// The text is not a valid key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a key is 44 letters, digits, - and _, ending in =; `rumormill keygen` generates one")]
@@ -62,14 +65,22 @@ impl Keys {
     }
 }
 
-/// Parses one key, or several separated by commas.
+/// Parses one key, or several separated by commas. A key may be spelled as Python prints it: `b'...'`.
 impl FromStr for Keys {
     type Err = KeyError;
 
     fn from_str(text: &str) -> Result<Self, KeyError> {
-        let keys: Option<Vec<Fernet>> = text.split(',').map(|key| Fernet::new(key.trim())).collect();
+        let keys: Option<Vec<Fernet>> = text.split(',').map(|key| Fernet::new(unquoted(key.trim()))).collect();
         Ok(Self { all: keys.ok_or(KeyError)?.into(), max_age: None })
     }
+}
+
+/// Returns the content of a Python string or bytes literal, and any other text unchanged.
+fn unquoted(key: &str) -> &str {
+    let rest = key.strip_prefix('b').unwrap_or(key);
+    let content = ['\'', '"'].into_iter().find_map(|quote| rest.strip_prefix(quote)?.strip_suffix(quote));
+    // A shell removes the quotes of `b'...'`, and leaves the `b`.
+    content.unwrap_or(if rest.len() == KEY_LENGTH { rest } else { key })
 }
 
 /// Never prints the keys.
@@ -91,6 +102,18 @@ mod tests {
         assert_eq!(both.open(only_old.seal(b"before").as_bytes()).unwrap(), b"before");
         assert_eq!(only_new.open(both.seal(b"after").as_bytes()).unwrap(), b"after");
         assert_eq!(only_old.open(both.seal(b"after").as_bytes()), None);
+    }
+
+    #[test]
+    fn python_spellings_name_the_same_key() {
+        for first in ['b', 'u'] {
+            let key = format!("{first}{}", &Keys::generate()[1..]);
+            let token = key.parse::<Keys>().unwrap().seal(b"text");
+            for text in [format!("b'{key}'"), format!("b\"{key}\""), format!("'{key}'"), format!("b{key}")] {
+                assert!(text.parse::<Keys>().unwrap().open(token.as_bytes()).is_some(), "{text}");
+            }
+            assert!(format!("b'{key}").parse::<Keys>().is_err());
+        }
     }
 
     #[test]

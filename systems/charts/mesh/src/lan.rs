@@ -44,7 +44,8 @@ pub struct This {
 /// Other machines with a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Other {
-    /// The addresses of the other machines that run a broker, in ascending order.
+    /// The addresses of the other machines that run a broker, in ascending order. [`Lan::seen_addresses`] also has
+    /// the machines without one.
     pub addresses: Vec<Ipv4Addr>,
 }
 
@@ -125,6 +126,23 @@ impl Lan {
         found.remove(&this);
         let addresses = found.into_iter().collect();
         Ok(Self { this: This { address: this }, other: Other { addresses }, broker: broker.clone() })
+    }
+
+    /// Pings the subnet's broadcast address for up to two seconds, as miros-rabbitmq does, so that the hosts that answer
+    /// become [neighbors](Search::Neighbors). Does nothing in a subnet of over 256 addresses, or without `ping`.
+    pub async fn ping_subnet() {
+        discovery::ping_broadcast(this_address()).await;
+    }
+
+    /// Returns the other machines that have a broker or are in the ARP table (Linux only), in ascending order. This is
+    /// miros-rabbitmq's `lan.other.addresses`.
+    #[must_use]
+    pub fn seen_addresses(&self) -> Vec<Ipv4Addr> {
+        let neighbors = discovery::known_neighbors();
+        let mut seen: BTreeSet<Ipv4Addr> = neighbors.iter().filter_map(|address| address.parse().ok()).collect();
+        seen.extend(&self.other.addresses);
+        seen.remove(&self.this.address);
+        seen.into_iter().collect()
     }
 
     /// Returns all discovered brokers, with this machine's broker as the one to consume from.

@@ -2,6 +2,8 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod chart;
+mod dot_env;
+mod environment;
 mod lan;
 mod snoop;
 
@@ -40,7 +42,8 @@ impl Run for Chart {
 #[command(
     name = "snoop",
     after_help = "\
-The key can come from the environment: SNOOP_TRACE_ENCRYPTION_KEY=... rumormill snoop trace
+As in miros-rabbitmq, the keys and the RABBIT_* variables come from the environment, or from the
+file .env in this folder or the nearest one above it.
 
 Examples:
   rumormill snoop trace --key u3Uc-qAi9iiCv3fkBfRUAKrM1gH8w51-nVU8M8A73Jg=
@@ -67,6 +70,9 @@ impl Run for Snoop {
 #[command(
     name = "lan",
     after_help = "\
+A line begins with `this` for this machine, `other` for a machine with a broker, and `seen` for any
+other neighbor. Like miros-rabbitmq, the command first pings the subnet's broadcast address.
+
 Examples:
   rumormill lan
   rumormill lan --find subnet --json"

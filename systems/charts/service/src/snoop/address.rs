@@ -2,13 +2,17 @@
 
 use std::fmt;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
 use std::str::FromStr;
+use std::time::Duration;
 
 use rumormill_mesh::{Broker, BrokerError, Contact, Keys, Links, Network, Snoop, Transport, own_address};
 use tempfile::TempDir;
 
 use rumormill_cli::temp_dir;
+
+/// How long a management page may take to accept a connection.
+const MANAGEMENT_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug)]
 pub(super) enum Address {
@@ -46,12 +50,14 @@ impl Address {
         Ok((Snoop::start(transport, networks, keys), folder))
     }
 
-    /// Returns the URL of the broker's management page.
+    /// Returns the URL of the broker's management page, if its port is open: RabbitMQ's plugin is off by default.
+    /// Blocks while it connects.
     pub(super) fn management(&self) -> Option<String> {
-        match self {
-            Self::Broker(broker) => Some(broker.management()),
-            Self::Programs(_) => None,
-        }
+        let Self::Broker(broker) = self else { return None };
+        let page = broker.management();
+        let mut addresses = page.strip_prefix("http://")?.to_socket_addrs().ok()?;
+        let is_open = addresses.any(|address| TcpStream::connect_timeout(&address, MANAGEMENT_TIMEOUT).is_ok());
+        is_open.then_some(page)
     }
 }
 

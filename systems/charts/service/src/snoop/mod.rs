@@ -4,7 +4,6 @@ mod address;
 mod find;
 mod lab;
 
-use std::env;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -22,6 +21,7 @@ use serde_json::json;
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
 
+use crate::environment::Environment;
 use address::Address;
 pub(crate) use find::Find;
 use rumormill_cli::JsonArgs;
@@ -41,9 +41,10 @@ pub(crate) struct SnoopArgs {
     /// The snoop network to listen to
     #[arg(value_name = "NETWORK", value_enum)]
     network: Selection,
-    /// The broker that the charts use
-    #[arg(long, value_name = "URL", default_value = "amqp://guest:guest@127.0.0.1:5672")]
-    broker: Broker,
+    /// The broker that the charts use [default: 127.0.0.1 with RABBIT_USER, RABBIT_PASSWORD and
+    /// RABBIT_PORT from the environment or .env, or else guest, guest and 5672]
+    #[arg(long, value_name = "URL")]
+    broker: Option<Broker>,
     /// Join charts that use direct links instead of a broker, through the KEY@HOST:PORT that one of their programs
     /// prints
     #[arg(long, value_name = "PROGRAM", conflicts_with = "broker")]
@@ -55,7 +56,7 @@ pub(crate) struct SnoopArgs {
     #[arg(long, value_name = "ADDRESS", requires = "find")]
     at: Option<Ipv4Addr>,
     /// The network's key, or several separated by commas [default: SNOOP_TRACE_ENCRYPTION_KEY or
-    /// SNOOP_SPY_ENCRYPTION_KEY from the environment, or else MESH_ENCRYPTION_KEY]
+    /// SNOOP_SPY_ENCRYPTION_KEY from the environment or .env, or else MESH_ENCRYPTION_KEY]
     // One key in 64 begins with a hyphen, so the value must not be parsed as a flag.
     #[arg(long, value_name = "KEY", allow_hyphen_values = true)]
     key: Option<Keys>,
@@ -113,13 +114,28 @@ impl Selection {
 
 impl SnoopArgs {
     fn keys(&self) -> Result<Keys, Failure> {
-        self.key.clone().map_or_else(|| from_environment(self.network.networks()), Ok)
+        self.key.clone().map_or_else(|| Environment::load().keys(self.network.networks()), Ok)
+    }
+
+    fn broker(&self) -> Result<Broker, Failure> {
+        self.broker.clone().map_or_else(|| Environment::load().broker(), Ok)
+    }
+
+    /// Names the settings that decide whether a connection to `place` succeeds.
+    fn remedy(&self, place: &Address) -> &'static str {
+        match (place, &self.broker) {
+            (Address::Programs(_), _) => "check the address of --join",
+            (Address::Broker(_), Some(_)) => "check the address and login of --broker",
+            (Address::Broker(_), None) => {
+                "pass --broker amqp://USER:PASSWORD@HOST:PORT or set RABBIT_USER, RABBIT_PASSWORD and RABBIT_PORT in .env"
+            }
+        }
     }
 
     async fn place(&self) -> Result<Address, Failure> {
         match (self.find, &*self.join) {
-            (Some(how), _) => find::find(how, self.at, &self.broker).await,
-            (None, []) => Ok(Address::Broker(Box::new(self.broker.clone()))),
+            (Some(how), _) => find::find(how, self.at, &self.broker()?).await,
+            (None, []) => Ok(Address::Broker(Box::new(self.broker()?))),
             (None, programs) => Ok(Address::Programs(programs.to_vec())),
         }
     }
@@ -150,20 +166,6 @@ pub(super) fn network(args: &SnoopArgs) -> Result<Box<dyn Joined>, Failure> {
     let keys = args.keys()?;
     let place = runtime()?.block_on(args.place())?;
     Ok(Box::new(Charts { place, networks: args.network.networks(), keys, recorded_max: args.record_max }))
-}
-
-/// Reads the keys from miros-rabbitmq's environment variables, falling back to the mesh key for each snoop network.
-fn from_environment(networks: &[Network]) -> Result<Keys, Failure> {
-    let find = |network: &Network| {
-        let own = if *network == Network::Spy { "SNOOP_SPY_ENCRYPTION_KEY" } else { "SNOOP_TRACE_ENCRYPTION_KEY" };
-        let found = [own, "MESH_ENCRYPTION_KEY"].into_iter().find_map(|name| Some((name, env::var(name).ok()?)));
-        let missing = || Failure::Input(anyhow!("the network's key is missing; pass --key, or set {own}"));
-        let (name, text) = found.ok_or_else(missing)?;
-        text.parse::<Keys>().map_err(|error| Failure::Input(anyhow!("{name}: {error}")))?;
-        Ok(text)
-    };
-    let all = networks.iter().map(find).collect::<Result<Vec<String>, Failure>>()?;
-    all.join(",").parse().map_err(Failure::input)
 }
 
 /// The diagram, recording and counters accumulated from snoop events.
@@ -264,6 +266,9 @@ async fn listen(args: &SnoopArgs, keys: Keys) -> CommandResult {
             SnoopEvent::Portrait(..) if args.name.is_some() || args.signal.is_some() => continue,
             SnoopEvent::Line(line, _) => show(args, line),
             SnoopEvent::Refused(why) => output::note(&format!("warning: refused a message: {why}")),
+            SnoopEvent::Away(why) if !was_connected => {
+                output::note(&format!("{why}; trying again\nif this persists, {}", args.remedy(&place)));
+            }
             SnoopEvent::Away(why) => output::note(&format!("{why}; trying again")),
             SnoopEvent::Alone => output::note("no other program responds; trying again"),
             SnoopEvent::Here => output::note(&output::quiet(&format!("listening to {place}"))),
@@ -273,7 +278,7 @@ async fn listen(args: &SnoopArgs, keys: Keys) -> CommandResult {
     };
     kept.end(args, adapter.charts(), begun.elapsed(), outcome)?;
     if outcome == Outcome::Completed && !was_connected {
-        return Err(Failure::Run(anyhow!("never connected to {place}; check the address, or listen for longer")));
+        return Err(Failure::Run(anyhow!("never connected to {place}; {}, or listen for longer", args.remedy(&place))));
     }
     Ok(ended)
 }
