@@ -11,11 +11,28 @@ from dataclasses import dataclass, is_dataclass, replace
 from enum import Enum
 from itertools import chain, groupby
 from random import Random
-from typing import Any, ClassVar, Literal
+from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from rumormill._codec import encode as _encode
 from rumormill._codec import pack as _pack
 from rumormill._codec import unpack as _unpack
+
+if TYPE_CHECKING:
+    from rumormill._visual import VisualCommunity as VisualCommunity
+    from rumormill._visual import VisualDispersy as VisualDispersy
+    from rumormill._visual import vz_init_server_connection as vz_init_server_connection
+    from rumormill._visual import vz_report_target as vz_report_target
+    from rumormill._visual import vz_wait_for_experiment_end as vz_wait_for_experiment_end
+else:
+
+    def __getattr__(name: str) -> Any:
+        """Imports VisualDispersy's API on first use, because a simulated protocol needs no sockets or threads."""
+        if name.startswith(("vz_", "Visual")):
+            from rumormill import _visual
+
+            return getattr(_visual, name)
+        raise AttributeError(f"module 'rumormill' has no attribute {name!r}")
+
 
 __all__ = [
     "Byzantine",

@@ -16,6 +16,11 @@ from rumormill._display import opaque
 from rumormill._lint import HANDLERS, Refusal
 from rumormill._reason import describe
 
+OTHER_PROGRAMS = (
+    "To launch a program with its own sockets, give it a top-level main(peerid, totalpeers, mymessagecount, "
+    "totalmessagecount, visualserverport), or name it with program(...) in an experiment file"
+)
+
 
 def load(target: str) -> type[Protocol]:
     """Imports `file.py` or `file.py:Class`."""
@@ -40,7 +45,7 @@ def load(target: str) -> type[Protocol]:
         # A subclass in another module, such as one that the package imports, does not hide its base.
         found = {it for it in found if not it.__subclasses__()} or found
     if len(found) != 1:
-        names = ", ".join(classes) or "none"
+        names = ", ".join(classes) or f"none. {OTHER_PROGRAMS}"
         raise Refusal(
             f'{file} needs one subclass of rumormill.Protocol, or "{file}:Class" to name one; it has: {names}'
         )

@@ -4,6 +4,10 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
+use serde_json::json;
+
+use crate::support::http::request;
+use crate::support::lab::{Lab, address_and_token};
 use crate::support::processes::{alive, assert_all_exit};
 use crate::support::{CommandOutput, Running, eventually, folder, only_entry, root, rumormill, run};
 
@@ -35,7 +39,7 @@ fn launch(folder: &Path, code: &str, more: &str) -> CommandOutput {
 fn the_udp_flood_completes() {
     let (folder, experiment) = (folder(), root().join("examples/python/udp-flood.star"));
     let report = run(folder.path(), ["run", experiment.to_str().unwrap(), "--peers", "3", "--json"]).expect(0).json();
-    assert_eq!(report["targets"], serde_json::json!({"messages": {"met": 3, "peers": 3}}));
+    assert_eq!(report["targets"], json!({"messages": {"met": 3, "peers": 3}}));
     assert!(report["messages"]["sent"].as_u64() >= Some(3), "{report:#}");
 }
 
@@ -111,4 +115,77 @@ time.sleep(600)";
     assert!(pids.iter().all(|&pid| alive(pid)));
     parent.kill();
     assert_all_exit(&pids, 60);
+}
+
+#[test]
+fn the_walk_through_for_visual_dispersy_works() {
+    let folder = folder();
+    let page = fs::read_to_string(root().join("docs/start/from-visual-dispersy.md")).unwrap();
+    let blocks = page.split("```sh\n").skip(1).map(|rest| rest.split("```").next().unwrap());
+    let commands: Vec<Vec<String>> = blocks.flat_map(str::lines).map(|line| shlex::split(line).unwrap()).collect();
+    assert_eq!(commands.len(), 7);
+    for command in &commands {
+        let words: Vec<&str> = command.iter().map(String::as_str).collect();
+        match words[..] {
+            ["mkdir", "-p", name] => fs::create_dir(folder.path().join(name)).unwrap(),
+            ["cp", from, to] => {
+                let from = root().join(from);
+                fs::copy(&from, folder.path().join(to).join(from.file_name().unwrap())).unwrap();
+            }
+            ["rumormill", "list"] => run(folder.path(), ["list"]).expect(0).expect_stdout(&["example_community"]),
+            ["rumormill", "run", .., "--watch"] => watch_the_flood(folder.path(), &words[1..]),
+            ["rumormill", "run", ..] => {
+                let report = run(folder.path(), [&words[1..], &["--json"]].concat()).expect(0).json();
+                assert_eq!(report["targets"]["messages"]["met"], report["peers"]);
+                assert!(report["messages"]["sent"].as_u64() >= Some(2), "{report:#}");
+            }
+            ["rumormill"] => launch_the_example_in_the_lab(folder.path()),
+            _ => panic!("the test does not know {words:?}"),
+        }
+    }
+}
+
+/// Sees the flood in progress: its peers have exchanged messages, and all still wait for more.
+fn watch_the_flood(folder: &Path, arguments: &[&str]) {
+    let mut command = rumormill(folder);
+    command.args(arguments).env_remove("DISPLAY").env_remove("WAYLAND_DISPLAY");
+    let mut watched = Running::spawn(&mut command).graceful();
+    let (address, token) = watched.lines().find_map(|line| address_and_token(&line)).unwrap();
+    let status = eventually(Duration::from_secs(60), || {
+        let status = request(&address, &token, "GET", "/api/runs/r1", None).json();
+        (status["virtual_seconds"].as_f64() > Some(3.0) && status["messages"]["delivered"].as_u64() > Some(9))
+            .then_some(status)
+    });
+    let status = status.expect("the flood lasts, and delivers messages");
+    assert_eq!(status["state"], "running");
+    assert_eq!(status["targets"]["messages"]["met"], 0);
+}
+
+fn launch_the_example_in_the_lab(folder: &Path) {
+    let lab = Lab::start(folder, &["experiments/example_community.py"]);
+    let gallery = lab.get("/api/experiments").json();
+    let listed = gallery["experiments"].as_array().unwrap().iter().find(|it| it["name"] == "example_community");
+    assert_eq!(listed.unwrap()["modes"], json!(["processes"]));
+    let order = json!({"experiment": "example_community", "as": "processes", "values": {"messages": "2**peerid"}});
+    for id in ["r1", &lab.launch(&order)] {
+        let status = lab.until(id, |status| status["state"] == "ended");
+        assert_eq!(status["outcome"], "completed", "{status:#}");
+        assert_eq!(status["targets"]["messages"]["met"], 3);
+    }
+}
+
+#[test]
+fn a_bare_python_file_is_launched_or_told_what_it_lacks() {
+    let folder = folder();
+    let launch = |code: &str| {
+        fs::write(folder.path().join("bare.py"), code).unwrap();
+        run(folder.path(), ["run", "bare.py", "--peers", "1", "--messages", "7", "--json"])
+    };
+    let main = "import rumormill\nasync def main(me, peers, own, total, port):";
+    let target = "rumormill.vz_report_target('a,b', own, 7)";
+    let report = launch(&format!("{main} rumormill.vz_init_server_connection(port); {target}")).expect(0).json();
+    assert_eq!(report["targets"], json!({"a b": {"met": 1, "peers": 1}}));
+    launch(&format!("{main} {target}")).expect(1).expect_stderr(&["call vz_init_server_connection"]);
+    launch(&format!("import dispersy.community\n{main} pass")).expect(1).expect_stderr(&["needs Python 2"]);
+    launch("def main(): pass").expect(2).expect_stderr(&["visualserverport", "program(...)"]);
 }

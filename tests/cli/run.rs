@@ -1,5 +1,7 @@
 //! `rumormill run` in the simulator: its report and its determinism.
 
+use std::fs;
+
 use serde_json::{Value, json};
 
 use crate::support::{folder, run};
@@ -109,4 +111,44 @@ fn run_prints_experiment_diagnostics() {
     );
     let shown = run(folder.path(), ["show", "latest", "--json"]).expect(0).json();
     assert_eq!(shown["run"]["plan"]["network"]["latency"]["sites"]["names"], serde_json::json!(["Paris", "Rome"]));
+}
+
+#[test]
+fn random_message_counts_follow_the_seed_and_are_recorded_with_it() {
+    let recorded = |seed: &str, messages: &str| {
+        let folder = folder();
+        run(folder.path(), ["run", "flood", "--signed", "no", "--seed", seed, "--messages", messages]).expect(0);
+        run(folder.path(), ["show", "latest", "--json"]).expect(0).json()["run"].take()
+    };
+    let first = recorded("7", "random.randint(1,5)");
+    assert_ne!(recorded("8", "random.randint(1,5)")["parameters"], first["parameters"]);
+    assert_eq!(recorded("8", first["values"]["messages"].as_str().unwrap())["parameters"], first["parameters"]);
+}
+
+#[test]
+fn a_peer_that_crashed_after_meeting_its_target_is_reported_as_down() {
+    let folder = folder();
+    let source = include_str!("../../systems/flood/service/experiments/flood.star");
+    let source = source.replace("targets_met(within = \"60s\")", "time_limit('2s'), faults = [at('1s', crash(3))]");
+    fs::write(folder.path().join("e.star"), source).unwrap();
+    for command in ["run e.star --no-record", "run e.star", "show latest"] {
+        run(folder.path(), command.split(' ')).expect(0).expect_stdout(&["met by 9 of 10 peers; 1 is down"]);
+    }
+}
+
+#[test]
+fn a_folder_a_program_and_a_nemesis_for_processes_each_get_their_next_step() {
+    let folder = folder();
+    run(folder.path(), ["new", "snake", "--python"]).expect(0);
+    for (name, advice) in [
+        ("snake", "`cd snake`"),
+        ("./snake", "`cd ./snake`"),
+        ("snake/experiments", "snake/experiments/snake.star"),
+        ("snake/protocol", "snake/protocol.py"),
+        ("python3", "new NAME --server"),
+    ] {
+        run(folder.path(), ["explore", name]).expect(2).expect_stderr(&["unknown experiment", advice]);
+    }
+    let project = folder.path().join("snake");
+    run(&project, ["run", "snake", "--as", "processes"]).expect(2).expect_stderr(&["add --nemesis 0s,"]);
 }

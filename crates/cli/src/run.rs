@@ -104,7 +104,7 @@ impl Run for RunArgs {
         (order.speed, order.peers_per_process) = (self.speed.parse()?, self.peers_per_process);
         let experiment = workbench.gallery.find(&order.experiment).ok();
         order.seed = self.seed.or_else(|| experiment.as_ref()?.seed()).unwrap_or(order.seed);
-        let only_mode = experiment.filter(|it| it.modes.len() == 1).map(|experiment| experiment.modes[0]);
+        let only_mode = experiment.as_ref().filter(|it| it.modes.len() == 1).map(|experiment| experiment.modes[0]);
         let mode = self.mode.map(|mode| if mode == ModeArg::Sim { Mode::Sim } else { Mode::Processes });
         order.mode = mode.or(only_mode).unwrap_or(order.mode);
         let workbench = match cluster(&self)? {
@@ -113,6 +113,9 @@ impl Run for RunArgs {
         };
         if let Some(requested) = &self.sweep {
             return sweep(&self, requested, order, &workbench);
+        }
+        if let Some(experiment) = experiment.filter(|_| self.watch) {
+            pace_for_watching(&mut order, &experiment);
         }
         let mut resolved = workbench.resolve(order)?;
         print_notes(&resolved.experiment, &resolved.order.values);
@@ -124,6 +127,25 @@ impl Run for RunArgs {
             return serve::watch(resolved.order, workbench, &context.folders);
         }
         run_and_report(resolved, &workbench, self.json)
+    }
+}
+
+/// Applies the experiment's `watch` values, since real processes cannot be slowed down and may end before a page opens.
+/// The values fit each other and the time limit, so setting any of these turns them all off.
+pub(crate) fn pace_for_watching(order: &mut Order, experiment: &Experiment) {
+    let paced = experiment.watch_values();
+    if order.mode == Mode::Sim || paced.is_empty() {
+        return;
+    }
+    let options: Vec<String> =
+        paced.iter().map(|(name, value)| format!("--{} {value}", name.replace('_', "-"))).collect();
+    let options = options.join(" ");
+    let chosen = experiment.with_current_names(&order.values);
+    if order.time_limit.is_none() && !paced.keys().any(|name| chosen.contains_key(name)) {
+        output::note(&format!("so that there is time to watch, this run has {options}"));
+        order.values.extend(paced);
+    } else if !paced.keys().all(|name| chosen.contains_key(name)) {
+        output::note(&format!("if the run ends too soon to watch, try {options}"));
     }
 }
 
@@ -173,9 +195,11 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
     let own_checks = resolved.order.check.is_some().then(|| "the command line has chosen the checks".to_string());
     rumormill_programs::lock_step::allow_breakpoints();
     let mut folder = None;
+    let mut controller = None;
     let ended = workbench.run_to_end(resolved, &|| Box::new(RunBar::new()), &mut |handle| {
         interrupt.tell(handle.stopper());
         folder = handle.folder().map(PathBuf::from);
+        controller = Some(handle.controller());
     });
     let (file, assessment) = ended.map_err(|error| match error {
         StartError::Record(error) => Failure::input(error),
@@ -190,7 +214,10 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
     let has_passed = file.outcome == Some(Outcome::Completed);
     let changes = has_passed.then(|| workbench.changes_since_saved(&experiment)).flatten();
     let changes = changes.map(|changes| changes.into_iter().chain(own_checks).collect());
-    Ok(Ended { file, folder, assessment, allowed: experiment.allowed_gaps(), has_nemesis, changes })
+    // Real processes have all exited by now, so their last progress does not tell.
+    let progress = controller.filter(|_| file.mode == rumormill_trace::Mode::Sim).map(|it| it.progress());
+    let down = progress.map(|progress| u64::from(progress.peers.saturating_sub(progress.up)));
+    Ok(Ended { file, folder, down, assessment, allowed: experiment.allowed_gaps(), has_nemesis, changes })
 }
 
 /// Returns the cluster to use for `--as cluster`.

@@ -1,5 +1,6 @@
 //! Prints the result of one run: its outcome, what it has exercised, and whether that is a pass.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use rumormill_core::Outcome;
@@ -7,8 +8,9 @@ use rumormill_core::escape::terminal;
 use rumormill_core::explanation::Names;
 use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::property::{Gap, label, labels};
+use rumormill_core::trace::Kind;
 use rumormill_sim::search::{Activity, Assessment, Inconclusive, Operations};
-use rumormill_trace::{Messages, RunFile, Target, Violation};
+use rumormill_trace::{Messages, RunFile, Summary, Target, Violation};
 use serde::Serialize;
 
 use super::args::JsonArgs;
@@ -24,6 +26,8 @@ pub(crate) struct Ended {
     pub(crate) file: RunFile,
     /// The folder of its recording.
     pub(crate) folder: Option<PathBuf>,
+    /// The number of peers that are down at the end, if the run has counted them.
+    pub(crate) down: Option<u64>,
     pub(crate) assessment: Option<Assessment>,
     pub(crate) allowed: Vec<Gap>,
     /// Whether a nemesis has drawn its faults, which its concrete plan no longer shows.
@@ -70,7 +74,7 @@ impl Ended {
             output::json(&self.report(outcome));
             file.error.iter().for_each(|error| output::note(error));
         } else {
-            summary(file, outcome, self.folder.as_deref(), self.assessment.as_ref());
+            print_summary(file, outcome, self.folder.as_deref(), self.assessment.as_ref(), self.down);
         }
         match outcome {
             Outcome::Completed if file.error.is_none() => {}
@@ -177,7 +181,7 @@ fn properties(file: &RunFile, assessment: Option<&Assessment>) -> String {
     let summary = assessment.map(|assessment| &assessment.summary);
     let checked = summary.map_or(file.checks.len(), |it| it.properties.len() + it.vacuous.len());
     let violated = file.violations.iter().map(|violation| &violation.property);
-    let violated = violated.collect::<std::collections::BTreeSet<_>>().len();
+    let violated = violated.collect::<BTreeSet<_>>().len();
     let hold = match (violated, file.outcome, summary) {
         (0, Some(Outcome::Completed | Outcome::TimeLimit), None) => "none violated".into(),
         (0, Some(Outcome::Completed | Outcome::TimeLimit), Some(it)) if it.vacuous.is_empty() => "all hold".into(),
@@ -230,8 +234,38 @@ fn exercised(activity: &Activity, outcome: Outcome) -> Vec<(&'static str, String
     rows.filter(|(_, lines)| !lines.is_empty()).map(|(name, lines)| (name, lines.join("\n"))).collect()
 }
 
+/// Counts the peers of a recording that have crashed and not restarted.
+fn down_in_recording(folder: &Path) -> Option<u64> {
+    let summary = Summary::of(&rumormill_trace::Run::at(folder).ok()?);
+    let count = |wanted: Kind| summary.kinds.iter().find(|(kind, _)| *kind == wanted).map_or(0, |(_, count)| *count);
+    Some(count(Kind::Crashed).saturating_sub(count(Kind::Restarted)))
+}
+
+/// Says how many peers meet a target. A crash erases a peer's progress, so a shortfall names the peers that are down.
+fn met_by(&Target { met, peers, .. }: &Target, down: u64) -> String {
+    let text = format!("met by {} of {}", output::count(met), output::plural(peers, "peer"));
+    match down.min(peers.saturating_sub(met)) {
+        0 => text,
+        1 => format!("{text}; 1 is down"),
+        down => format!("{text}; {} are down", output::count(down)),
+    }
+}
+
 /// Prints the human-readable summary of a run.
 pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&Path>, assessment: Option<&Assessment>) {
+    print_summary(file, outcome, folder, assessment, None);
+}
+
+fn print_summary(
+    file: &RunFile,
+    outcome: Outcome,
+    folder: Option<&Path>,
+    assessment: Option<&Assessment>,
+    down: Option<u64>,
+) {
+    // Reading a recording takes time, so it is read only to explain a shortfall.
+    let has_shortfall = file.targets.values().any(|target| target.met < target.peers);
+    let down = down.or_else(|| down_in_recording(folder.filter(|_| has_shortfall)?)).unwrap_or(0);
     let (virtual_time, wall) = (output::seconds(file.virtual_seconds), output::seconds(file.wall_seconds));
     let peers = output::plural(file.peers.into(), "peer");
     let how = format!("{} as {}, {peers}, seed {}", file.experiment, file.mode, file.seed);
@@ -243,8 +277,8 @@ pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&Path>, a
     ));
     let mut table = output::plain_table();
     let mut row = |name: &str, value: String| _ = table.add_row([output::quiet_cell(name), value.into()]);
-    for (name, Target { met, peers, .. }) in file.targets.iter().filter(|(_, target)| target.peers > 0) {
-        row(name, format!("met by {} of {}", output::count(*met), output::plural(*peers, "peer")));
+    for (name, target) in file.targets.iter().filter(|(_, target)| target.peers > 0) {
+        row(name, met_by(target, down));
     }
     if !file.checks.is_empty() {
         row("properties", properties(file, assessment));

@@ -12,10 +12,11 @@ use rumormill_lab_server::networks::{JoinRequest, Network, Networks};
 use rumormill_lab_server::server::{
     LabOptions, LabStartError, NamedService, ServiceAddress, ServiceKind, ServiceOptions, Serving, serve,
 };
-use rumormill_run::{Order, Workbench};
+use rumormill_run::{Mode, Order, Workbench};
 use tokio::sync::Notify;
 
 use super::interrupt::Interrupt;
+use super::run::pace_for_watching;
 use super::{CommandResult, Context, Exit, Failure, Folders, Run, output};
 
 /// Start the lab: a web page for running and watching experiments
@@ -60,8 +61,11 @@ impl Run for LabArgs {
         let (mut workbench, mut order) = (context.workbench()?, None);
         if let Some(file) = &self.file {
             workbench = workbench.open(file)?;
-            let seed = workbench.gallery.find(file)?.seed().unwrap_or(1);
-            order = Some(Order { seed, record: Some(context.folders.runs.clone()), ..Order::new(file) });
+            let experiment = workbench.gallery.find(file)?;
+            let seed = experiment.seed().unwrap_or(1);
+            let mode = if experiment.modes.contains(&Mode::Sim) { Mode::Sim } else { Mode::Processes };
+            let record = Some(context.folders.runs.clone());
+            pace_for_watching(order.insert(Order { seed, mode, record, ..Order::new(file) }), &experiment);
         }
         let options = LabOptions {
             listen: self.listen,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::{Experiment, Problem, Setup, compose, did_you_mean, generated};
+use super::{Experiment, Problem, Setup, compose, did_you_mean, generated, launched, unknown};
 
 /// Maximum number of files read from a directory.
 const FILES_MAX: usize = 500;
@@ -35,7 +35,7 @@ pub struct Gallery {
 /// An experiment in the gallery, or the error from loading its file.
 #[derive(Clone, Debug)]
 pub struct Entry {
-    /// The file's name without `.star`.
+    /// The file's name without its extension.
     pub name: String,
     /// The experiment, or the reason why it failed to load.
     pub experiment: Result<Experiment, Problem>,
@@ -122,7 +122,7 @@ impl Gallery {
     }
 
     /// Loads an experiment by name, or by path if `name` ends in `.star`. `file.py` or `file.py:Class` gives the default
-    /// experiment of a Python protocol.
+    /// experiment of a Python protocol, or launches the file if it has a `main` with five arguments.
     ///
     /// # Errors
     /// Fails if the file is invalid or the name is unknown. For an unknown name, the error suggests a similar one.
@@ -131,13 +131,13 @@ impl Gallery {
             return Ok(experiment.clone());
         }
         let name = self.files.get(name).map_or(name, String::as_str);
-        if name.ends_with(".star") {
+        if name.ends_with(".star") || launched::is_launchable(Path::new(name)) {
             return read_file(Path::new(name)).experiment;
         }
-        for folder in self.folders.iter().rev() {
-            let path = folder.join(format!("{name}.star"));
-            if is_plain(name) && path.is_file() {
-                return read_file(&path).experiment;
+        for folder in self.folders.iter().rev().filter(|_| is_plain(name)) {
+            let paths = ["star", "py"].map(|extension| folder.join(format!("{name}.{extension}")));
+            if let Some(path) = paths.iter().find(|path| is_experiment(path)) {
+                return read_file(path).experiment;
             }
         }
         if let Some(source) = self.embedded.get(name) {
@@ -153,6 +153,10 @@ impl Gallery {
         let known = names.iter().map(String::as_str);
         let next = match did_you_mean(name, known) {
             _ if name.ends_with(".json") => "pass a saved counterexample to `run` or `replay`".into(),
+            _ if let Some(advice) = unknown::about_folder(name) => advice,
+            _ if let Some(advice) = unknown::about_file(name, &self.folders) => advice,
+            Some(meant) if let Some(advice) = unknown::about_program(name) => format!("did you mean {meant}? {advice}"),
+            None if let Some(advice) = unknown::about_program(name) => advice,
             Some(meant) => format!("did you mean {meant}? `rumormill list` shows all"),
             None if names.is_empty() => "none were found; see --experiments".into(),
             None => format!("available: {}", names.join(", ")),
@@ -177,18 +181,28 @@ pub(crate) fn stem(path: &Path) -> String {
     path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default()
 }
 
+/// Whether a directory's file is listed. A `.star` file hides the Python file of the same name.
+fn is_experiment(path: &Path) -> bool {
+    if path.extension().is_some_and(|end| end == "star") {
+        return path.is_file();
+    }
+    !path.with_extension("star").is_file() && launched::is_launchable(path)
+}
+
 /// Returns the experiment files in a directory, sorted by name.
-fn files(folder: &Path) -> Vec<PathBuf> {
+pub(crate) fn files(folder: &Path) -> Vec<PathBuf> {
     let Ok(entries) = folder.read_dir() else { return Vec::new() };
-    let is_experiment = |path: &PathBuf| path.extension().is_some_and(|end| end == "star") && path.is_file();
     let mut files: Vec<PathBuf> =
-        entries.flatten().map(|entry| entry.path()).filter(is_experiment).take(FILES_MAX).collect();
+        entries.flatten().map(|entry| entry.path()).filter(|path| is_experiment(path)).take(FILES_MAX).collect();
     files.sort_unstable();
     files
 }
 
 fn read_file(path: &Path) -> Entry {
     let name = stem(path);
+    if path.extension().is_some_and(|end| end == "py") {
+        return Entry { name, experiment: launched::experiment(path) };
+    }
     let source = read_text(path, 1).and_then(|source| compose::expand(source, path));
     let experiment = source.and_then(|source| Experiment::read(&name, source, Some(path.into())));
     Entry { name, experiment }

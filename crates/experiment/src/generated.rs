@@ -105,7 +105,8 @@ impl Experiment {
     /// Whether this experiment was generated as the default for a Python protocol file.
     #[must_use]
     pub fn is_python_default(&self) -> bool {
-        self.path.as_ref().is_some_and(|path| path.extension().is_some_and(|it| it == "py"))
+        let is_python = self.path.as_ref().is_some_and(|path| path.extension().is_some_and(|it| it == "py"));
+        is_python && self.modes.contains(&Mode::Sim)
     }
 
     /// Generates an experiment from the run saved at `path`. An experiment file cannot express every setting, so also

@@ -16,6 +16,7 @@ mod foreign_operators;
 mod gallery;
 mod generated;
 mod language;
+mod launched;
 mod matrix;
 mod mode;
 mod parameter;
@@ -24,6 +25,7 @@ mod problem;
 mod program;
 mod resolve;
 mod units;
+mod unknown;
 mod write;
 
 use std::path::PathBuf;
@@ -142,6 +144,25 @@ impl Experiment {
     #[must_use]
     pub fn explore_check(&self) -> Option<Vec<String>> {
         language::define(&self.file(), &self.source).ok()?.explore_check
+    }
+
+    /// The file's `watch`: parameter values with which a run of real processes lasts long enough to be watched.
+    #[must_use]
+    pub fn watch_values(&self) -> Values {
+        language::define(&self.file(), &self.source).map(|definition| definition.watch).unwrap_or_default()
+    }
+
+    /// Returns `values` with `seed` written into each expression that draws random numbers. Whatever stores these
+    /// values, such as a saved failure, then gives each peer the same count again.
+    #[must_use]
+    pub fn with_seeded_draws(&self, values: &Values, seed: u64) -> Values {
+        let expressions = self.parameters.iter().filter(|parameter| parameter.kind == Kind::Expression);
+        let seeded = expressions.filter_map(|parameter| {
+            let source = values.get(&parameter.name).unwrap_or(&parameter.default).as_str()?;
+            let source = Expression::parse(source, &parameter.variables).ok()?.seeded(seed)?;
+            Some((parameter.name.clone(), serde_json::Value::from(source)))
+        });
+        values.clone().into_iter().chain(seeded).collect()
     }
 
     /// Whether the file has a `stop` rule of its own.

@@ -23,7 +23,7 @@ pub struct Program {
     pub folder: PathBuf,
     /// The timeout for each handler call; `None` for the default.
     pub timeout: Option<Duration>,
-    /// The other arguments of `python(..)`, `servers(..)` or `maelstrom(..)`.
+    /// The other arguments of `python(..)`, `program(..)`, `servers(..)` or `maelstrom(..)`.
     #[serde(default, skip_serializing_if = "Map::is_empty")]
     pub arguments: Map<String, Value>,
 }
@@ -47,6 +47,9 @@ pub enum ProgramKind {
 impl Program {
     /// The argument of `python(..)` that gives each host a process of its own.
     pub const ISOLATE: &str = "isolate";
+
+    /// The argument of `program(..)` that names the Python function to call.
+    pub const FUNCTION: &str = "function";
 
     /// Creates a lock-step program with the default timeout.
     #[must_use]
@@ -99,7 +102,8 @@ impl Written {
             ProgramKind::Python if arguments.is_empty() => format!("python({words}"),
             ProgramKind::Python => format!("python({words}, {arguments}"),
             ProgramKind::LockStep => format!("lock_step([{words}]"),
-            ProgramKind::Reporter => format!("program([{words}]"),
+            ProgramKind::Reporter if arguments.is_empty() => format!("program([{words}]"),
+            ProgramKind::Reporter => format!("program([{words}], {arguments}"),
             ProgramKind::Servers => format!("servers({arguments}"),
             ProgramKind::Maelstrom => format!("maelstrom([{words}], {arguments}"),
         };

@@ -12,7 +12,7 @@ pub use rumormill_supervisor::python::select;
 
 /// The Python SDK's modules, which are embedded. A child loads this copy, so it needs no installed package
 /// and its SDK version always matches the host's.
-const MODULES: [(&str, &str); 35] = [
+const MODULES: [(&str, &str); 37] = [
     ("rumormill._codec", include_str!("../python/_codec.py")),
     ("rumormill", include_str!("../python/__init__.py")),
     ("rumormill._lint", include_str!("../python/_lint.py")),
@@ -23,6 +23,9 @@ const MODULES: [(&str, &str); 35] = [
     ("rumormill._loader", include_str!("../python/_loader.py")),
     ("rumormill._child", include_str!("../python/_child.py")),
     ("rumormill.testing", include_str!("../python/testing.py")),
+    // For programs with their own sockets.
+    ("rumormill._visual", include_str!("../python/_visual.py")),
+    ("rumormill.ipv8", include_str!("../python/ipv8.py")),
     // For an exhaustive check.
     ("rumormill._key", include_str!("../python/_key.py")),
     ("rumormill._globals", include_str!("../python/_globals.py")),
@@ -69,9 +72,10 @@ class Embedded:
 sys.meta_path.insert(0, Embedded())
 ";
 
-/// What follows the bootstrap in a lock-step child, and in the process of a host.
+/// What follows the bootstrap in a lock-step child, in the process of a host, and in a launched peer.
 const CHILD: &str = "import rumormill._child, rumormill.testing\nrumormill._child.main(*sys.argv[1:])";
 const HOST: &str = "import rumormill.asyncio._process\nrumormill.asyncio._process.main(sys.argv[1])";
+const LAUNCHED: &str = "import rumormill._visual\nrumormill._visual.launch(*sys.argv[1:])";
 
 /// A script that prints the Python version and, inside a virtual environment, the interpreter's path.
 const PROBE: &str = "\
@@ -136,6 +140,13 @@ impl Interpreter {
 #[must_use]
 pub fn invocation(target: &str, folder: &Path) -> Invocation {
     script(interpreter(), CHILD, target, folder)
+}
+
+/// Returns the program that calls a function of a Python file with the five arguments of a
+/// [`Launcher`](crate::reporter::Launcher).
+#[must_use]
+pub fn launched(file: &str, function: &str, folder: &Path) -> Invocation {
+    script(interpreter(), LAUNCHED, &format!("{file}:{function}"), folder)
 }
 
 /// Returns the command of hosts with processes of their own, whose child has named this interpreter and target.

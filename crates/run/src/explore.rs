@@ -228,8 +228,8 @@ impl Prepared {
 
     /// Returns the experiment's mistake, if that is all that a counterexample shows.
     fn mistake_of(&self, found: &Counterexample) -> Option<Problem> {
-        if found.report.outcome == Outcome::Failed {
-            return visible_breakpoint(&*self.protocol, &found.settings);
+        if let Some(problem) = visible_breakpoint(&*self.protocol, &found.settings) {
+            return Some(problem);
         }
         let experiment = &self.variants.of_seed(0).experiment;
         let violated = found.report.violations.first().map(|violation| &*violation.property);

@@ -145,6 +145,12 @@ impl RunController {
         self.control.stop();
     }
 
+    /// Returns the latest progress, also after the run has ended.
+    #[must_use]
+    pub fn progress(&self) -> Progress {
+        self.control.lock().progress.clone()
+    }
+
     /// Returns the speed of a simulation, or `None` for real processes.
     #[must_use]
     pub fn speed(&self) -> Option<Speed> {

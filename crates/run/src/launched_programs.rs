@@ -6,8 +6,8 @@ use std::time::Duration;
 use rumormill_core::plan::{Fault, Network, Timed};
 use rumormill_core::{Instant, Outcome};
 use rumormill_experiment::{Problem, Program};
-use rumormill_programs::Invocation;
 use rumormill_programs::reporter::{Launcher, Totals};
+use rumormill_programs::{Invocation, python};
 use rumormill_trace::{Messages, Target};
 
 use super::handle::{FaultRequest, InjectError};
@@ -47,15 +47,19 @@ impl Running {
         End { outcome, digest: None, error }
     }
 
-    fn launch(&mut self, Program { command, folder, .. }: Program) -> Result<Outcome, String> {
+    fn launch(&mut self, Program { command, folder, arguments, .. }: Program) -> Result<Outcome, String> {
         let (setup, seed) = (self.resolved.setup.clone(), self.resolved.order.seed);
         let each = setup.parameters.count("messages").unwrap_or(0);
         let messages =
             setup.parameters.per_peer("messages").unwrap_or_else(|_| vec![each; setup.peers as usize].into());
         let temporary = tempfile::tempdir().map_err(|error| format!("cannot create a temporary directory: {error}"))?;
         let logs = self.sinks.lock().recorder.as_ref().map_or(temporary.path(), |it| it.folder()).join("output");
-        let environment = vec![("RUMORMILL_SCRATCH".into(), temporary.path().to_string_lossy().into())];
-        let (invocation, mut sinks) = (Invocation { command, folder, environment }, self.sinks.clone());
+        let mut invocation = match arguments.get(Program::FUNCTION).and_then(serde_json::Value::as_str) {
+            Some(function) => python::launched(&command.concat(), function, &folder),
+            None => Invocation { command, folder, environment: Vec::new() },
+        };
+        invocation.environment.push(("RUMORMILL_SCRATCH".into(), temporary.path().to_string_lossy().into()));
+        let mut sinks = self.sinks.clone();
         let mut launcher = Launcher::new(invocation, &messages, &logs, &mut sinks)?;
 
         let mut planned: VecDeque<&Timed> = setup.plan.schedule().into();

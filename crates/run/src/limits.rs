@@ -2,7 +2,7 @@
 
 use super::memory::{self, Memory};
 use super::{Mode, Resolved};
-use rumormill_experiment::{Problem, Problems};
+use rumormill_experiment::{Kind, Problem, Problems, Values};
 
 /// The maximum number of real peers on one host. Each has its own sockets, keys and disk.
 pub const REAL_PEERS_MAX: u32 = 1_000;
@@ -28,7 +28,11 @@ pub(super) fn check(resolved: &Resolved, state_bytes: usize, hosts: u32) -> Resu
         Mode::Sim => check_memory(resolved, state_bytes),
         _ if let Some(timed) = resolved.setup.plan.faults.iter().find(|timed| timed.fault.is_simulator_only()) => {
             let message = format!("real processes do not support the fault {}", timed.fault.name());
-            Some(Problem::field("as", message).next("run it as sim, or remove that fault"))
+            let next = match options_for_processes(resolved) {
+                Some(options) => format!("add {options}, or run it as sim"),
+                None => format!("run it as sim, or remove that fault from {}", resolved.experiment.file()),
+            };
+            Some(Problem::field("as", message).next(next))
         }
         _ if resolved.setup.peers < hosts => {
             let message = format!("{hosts} hosts are more than the {} peers", resolved.setup.peers);
@@ -46,6 +50,37 @@ pub(super) fn check(resolved: &Resolved, state_bytes: usize, hosts: u32) -> Resu
         }
     };
     problem.map_or(Ok(()), |problem| Err(problem.into()))
+}
+
+/// Returns options, such as `--nemesis 0s`, that turn off all the faults that only the simulator has.
+fn options_for_processes(Resolved { order, experiment, .. }: &Resolved) -> Option<String> {
+    let unsupported = |values: &Values| {
+        let setup = experiment.resolve(values).ok()?;
+        Some(setup.plan.faults.iter().filter(|timed| timed.fault.is_simulator_only()).count())
+    };
+    let mut values = order.values.clone();
+    let mut remaining = unsupported(&values)?;
+    let mut options = Vec::new();
+    for parameter in &experiment.parameters {
+        let off = match parameter.kind {
+            Kind::Span => "0s",
+            Kind::Count | Kind::Number => "0",
+            Kind::Flag => "no",
+            Kind::Choice => "none",
+            _ => continue,
+        };
+        let mut changed = values.clone();
+        changed.insert(parameter.name.clone(), off.into());
+        if let Some(fewer) = unsupported(&changed).filter(|count| *count < remaining) {
+            options.push(format!("--{} {off}", parameter.name.replace('_', "-")));
+            if fewer == 0 {
+                return Some(options.join(" "));
+            }
+            values = changed;
+            remaining = fewer;
+        }
+    }
+    None
 }
 
 pub(super) fn peers_per_process(resolved: &Resolved, hosts: u32) -> u32 {

@@ -19,8 +19,11 @@ impl Workbench {
     /// Returns the experiment's mistake, if that is why a simulation has not finished.
     #[must_use]
     pub fn mistake_of(&self, experiment: &Experiment, run: &RunFile) -> Option<Problem> {
-        if run.outcome == Some(Outcome::Failed) && run.plan.faults.iter().any(is_at_function) {
-            return visible_breakpoint(&*self.protocol_of(experiment).ok()?, &settings_of(run, 1));
+        if matches!(run.outcome?, Outcome::Failed | Outcome::Violated)
+            && run.plan.faults.iter().any(is_at_function)
+            && let Some(problem) = visible_breakpoint(&*self.protocol_of(experiment).ok()?, &settings_of(run, 1))
+        {
+            return Some(problem);
         }
         let violated = run.violations.first().map(|violation| &*violation.property);
         (is_unfinished(run.outcome?, violated) && run.digest.is_some()).then_some(())?;

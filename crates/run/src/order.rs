@@ -148,8 +148,13 @@ impl Resolved {
         registry: &Registry,
         protocol: &dyn Runnable,
     ) -> Result<Self, Problems> {
-        order.values = experiment.with_current_names(&order.values);
-        let mut setup = experiment.resolve(&order.values)?;
+        let typed = experiment.with_current_names(&order.values);
+        order.values = experiment.with_seeded_draws(&typed, order.seed);
+        let mut setup = match experiment.resolve(&order.values) {
+            // An error's column should refer to the text as it was typed.
+            Err(problems) if order.values != typed => return Err(experiment.resolve(&typed).err().unwrap_or(problems)),
+            resolved => resolved?,
+        };
         if experiment.is_python_default() && protocol.lacks_workload(&setup.parameters) {
             order.values.entry("clients".into()).or_insert(0.into());
             setup = experiment.resolve(&order.values)?;

@@ -40,8 +40,9 @@ impl Workbench {
     /// # Errors
     /// When the experiment is unknown or invalid.
     pub fn describe_run_of(&self, experiment: &str) -> Result<RunFile, Problems> {
-        let mut resolved = self.resolve(Order::new(experiment))?;
-        resolved.order.seed = resolved.experiment.seed().unwrap_or(resolved.order.seed);
+        let mut order = Order::new(experiment);
+        order.seed = self.gallery.find(experiment)?.seed().unwrap_or(order.seed);
+        let resolved = self.resolve(order)?;
         let checks = resolved.checks(&self.protocol_of(&resolved.experiment)?.properties())?;
         Ok(RunFile { checks, ..resolved.run_file() })
     }

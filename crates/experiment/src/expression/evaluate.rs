@@ -1,18 +1,29 @@
 //! Evaluates an expression tree to a number for one peer.
 
+use rumormill_core::{PeerId, Rng};
+
 use super::parse::{Binary, Function, Node, Spanned, Unary};
-use super::{ExpressionError, Number};
+use super::{ExpressionError, Number, modules};
+
+/// The seed of an expression that has been given none. It is also the default seed of a run.
+const DEFAULT_SEED: u64 = 1;
 
 #[derive(Debug)]
 pub(super) struct Scope {
     variables: Vec<(String, Number)>,
     used: Vec<bool>,
+    /// The argument of `random.seed`.
+    pub(super) seed: Option<u64>,
+    /// The number of calls of `random` in the expression.
+    pub(super) draws: u64,
+    /// The peer whose value is being computed.
+    pub(super) peer: u32,
 }
 
 impl Scope {
     pub(super) fn new(names: &[String]) -> Self {
         let variables: Vec<_> = names.iter().map(|name| (name.clone(), Number::Int(0))).collect();
-        Self { used: vec![false; variables.len()], variables }
+        Self { used: vec![false; variables.len()], variables, seed: None, draws: 0, peer: 0 }
     }
 
     /// Returns a variable's index and marks the variable as used.
@@ -38,7 +49,7 @@ impl Scope {
 }
 
 /// A list literal, or a range, which is never materialized.
-enum Items<'a> {
+pub(super) enum Items<'a> {
     Literal(&'a [Spanned]),
     Range { first: i64, step: i64, len: i64 },
 }
@@ -73,6 +84,23 @@ pub(super) fn number(at: &Spanned, scope: &Scope) -> Result<Number, ExpressionEr
             items(&pair[0], scope)?.at(index, scope, pair[1].start)
         }
         Node::Call(function, arguments) => call(*function, arguments, at.start, scope),
+        Node::Compare(first, links) => {
+            let mut left = number(first, scope)?;
+            for (operator, operand) in links {
+                let right = number(operand, scope)?;
+                if !binary(*operator, left, right).is_ok_and(truth) {
+                    return Ok(Number::Bool(false));
+                }
+                left = right;
+            }
+            Ok(Number::Bool(true))
+        }
+        Node::Draw(function, arguments, position) => {
+            // A protocol's activations count up from 0, so counting down keeps these draws independent of its own.
+            let activation = u64::MAX - position;
+            let rng = Rng::for_activation(scope.seed.unwrap_or(DEFAULT_SEED), PeerId(scope.peer.into()), activation);
+            modules::draw(*function, arguments, rng, at.start, scope)
+        }
         Node::List(_) => {
             Err(ExpressionError::new(at.start, "expected a number, not a list; index it, as in [5, 3, 1][peerid % 3]"))
         }
@@ -92,47 +120,56 @@ fn call(function: Function, arguments: &[Spanned], at: usize, scope: &Scope) -> 
         (Function::Bool, [one]) => Ok(Number::Bool(truth(number(one, scope)?))),
         (Function::Float, [one]) => Ok(Number::Float(float(number(one, scope)?))),
         (Function::Int, [one]) => match number(one, scope)? {
-            Number::Float(float) if float.abs() >= 9e18 => Err(too_large(at)),
-            Number::Float(float) => Ok(Number::Int(float as i64)),
+            Number::Float(float) => truncated(float, at),
             other => Ok(Number::Int(whole(other))),
         },
         (Function::Range, _) => {
             Err(ExpressionError::new(at, "expected a number, not a range; write for example: peerid in range(1, 6)"))
         }
-        (_, arguments) => {
-            Err(ExpressionError::new(at, format!("this function does not take {} arguments", arguments.len())))
+        (Function::Pow, [base, exponent]) => {
+            let power = binary(Binary::Power, number(base, scope)?, number(exponent, scope)?);
+            power.map_err(|message| ExpressionError::new(at, message))
         }
+        (Function::Math(function), _) => modules::math(function, arguments, at, scope),
+        _ => Err(wrong_arguments(arguments, at)),
     }
 }
 
-fn items<'a>(at: &'a Spanned, scope: &Scope) -> Result<Items<'a>, ExpressionError> {
+pub(super) fn wrong_arguments(arguments: &[Spanned], at: usize) -> ExpressionError {
+    ExpressionError::new(at, format!("this function does not take {} arguments", arguments.len()))
+}
+
+pub(super) fn truncated(value: f64, at: usize) -> Result<Number, ExpressionError> {
+    if value.abs() >= 9e18 { Err(too_large(at)) } else { Ok(Number::Int(value as i64)) }
+}
+
+pub(super) fn items<'a>(at: &'a Spanned, scope: &Scope) -> Result<Items<'a>, ExpressionError> {
     match &at.node {
         Node::List(items) => Ok(Items::Literal(items)),
         Node::If(parts) => items(if truth(number(&parts[0], scope)?) { &parts[1] } else { &parts[2] }, scope),
-        Node::Call(Function::Range, arguments) => {
-            let bounds = arguments.iter().map(|one| int(one, scope)).collect::<Result<Vec<_>, _>>()?;
-            let (first, end, step) = match *bounds.as_slice() {
-                [end] => (0, end, 1),
-                [first, end] => (first, end, 1),
-                [first, end, step] if step != 0 => (first, end, step),
-                _ => {
-                    return Err(ExpressionError::new(
-                        at.start,
-                        "range takes (end), (start, end) or (start, end, step)",
-                    ));
-                }
-            };
-            let (span, stride) = (i128::from(end) - i128::from(first), i128::from(step));
-            let len = if (span > 0) == (step > 0) { (span.abs() + stride.abs() - 1) / stride.abs() } else { 0 };
-            let len = i64::try_from(len).map_err(|_| too_large(at.start))?;
-            Ok(Items::Range { first, step, len })
-        }
+        Node::Call(Function::Range, arguments) => range(arguments, at.start, scope),
         _ => Err(ExpressionError::new(at.start, "expected a list such as [1, 2, 3] or range(1, 6)")),
     }
 }
 
+pub(super) fn range(arguments: &[Spanned], at: usize, scope: &Scope) -> Result<Items<'static>, ExpressionError> {
+    let bounds = arguments.iter().map(|one| int(one, scope)).collect::<Result<Vec<_>, _>>()?;
+    let (first, end, step) = match *bounds.as_slice() {
+        [end] => (0, end, 1),
+        [first, end] => (first, end, 1),
+        [first, end, step] if step != 0 => (first, end, step),
+        _ => {
+            return Err(ExpressionError::new(at, "range takes (end), (start, end) or (start, end, step)"));
+        }
+    };
+    let (span, stride) = (i128::from(end) - i128::from(first), i128::from(step));
+    let len = if (span > 0) == (step > 0) { (span.abs() + stride.abs() - 1) / stride.abs() } else { 0 };
+    let len = i64::try_from(len).map_err(|_| too_large(at))?;
+    Ok(Items::Range { first, step, len })
+}
+
 impl Items<'_> {
-    fn len(&self) -> i64 {
+    pub(super) fn len(&self) -> i64 {
         match self {
             Items::Literal(items) => items.len() as i64,
             Items::Range { len, .. } => *len,
@@ -161,7 +198,7 @@ impl Items<'_> {
     }
 
     /// Returns the item at `index`; a negative index counts from the end.
-    fn at(&self, index: i64, scope: &Scope, start: usize) -> Result<Number, ExpressionError> {
+    pub(super) fn at(&self, index: i64, scope: &Scope, start: usize) -> Result<Number, ExpressionError> {
         let len = self.len();
         let position = if index < 0 { index.saturating_add(len) } else { index };
         if !(0..len).contains(&position) {
@@ -234,6 +271,7 @@ fn binary(operator: Binary, left: Number, right: Number) -> Result<Number, Strin
             let (left, right) = (float(left), float(right));
             return if right == 0.0 { Err("division by 0".into()) } else { Ok(Number::Float(left / right)) };
         }
+        Binary::Power if float(right) < 0.0 => return floats(operator, float(left), float(right)),
         _ => {}
     }
     if matches!(left, Number::Float(_)) || matches!(right, Number::Float(_)) {
@@ -256,6 +294,7 @@ fn ints(operator: Binary, left: i64, right: i64) -> Result<i64, String> {
         Binary::Remainder => left
             .checked_rem_euclid(right)
             .map(|remainder| if right < 0 && remainder != 0 { remainder + right } else { remainder }),
+        Binary::Power => u32::try_from(right).ok().and_then(|exponent| left.checked_pow(exponent)),
         Binary::BitOr => Some(left | right),
         Binary::BitXor => Some(left ^ right),
         Binary::BitAnd => Some(left & right),
@@ -274,6 +313,9 @@ fn floats(operator: Binary, left: f64, right: f64) -> Result<Number, String> {
         Binary::FloorDivide | Binary::Remainder if right == 0.0 => return Err("division by 0".into()),
         Binary::FloorDivide => (left / right).floor(),
         Binary::Remainder => left - right * (left / right).floor(),
+        Binary::Power if left == 0.0 && right < 0.0 => return Err("division by 0".into()),
+        Binary::Power if left < 0.0 && right.fract() != 0.0 => return Err("a negative number has no real root".into()),
+        Binary::Power => left.powf(right),
         _ => return Err("this operator needs whole numbers".into()),
     };
     if result.is_finite() { Ok(Number::Float(result)) } else { Err(TOO_LARGE.into()) }
@@ -285,7 +327,7 @@ fn too_large(at: usize) -> ExpressionError {
     ExpressionError::new(at, TOO_LARGE)
 }
 
-fn int(at: &Spanned, scope: &Scope) -> Result<i64, ExpressionError> {
+pub(super) fn int(at: &Spanned, scope: &Scope) -> Result<i64, ExpressionError> {
     match number(at, scope)? {
         Number::Float(_) => Err(ExpressionError::new(at.start, "expected a whole number; use // or int()")),
         other => Ok(whole(other)),
@@ -308,7 +350,7 @@ fn whole(number: Number) -> i64 {
     }
 }
 
-fn float(number: Number) -> f64 {
+pub(super) fn float(number: Number) -> f64 {
     match number {
         Number::Float(float) => float,
         other => whole(other) as f64,

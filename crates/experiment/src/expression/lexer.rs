@@ -20,9 +20,17 @@ pub(super) enum Kind {
 }
 
 /// The operator tokens, longest first, so that `//` is not lexed as two divisions.
-const OPERATORS: [&str; 26] = [
+const OPERATORS: [&str; 27] = [
     "**", "//", "<<", ">>", "<=", ">=", "==", "!=", "+", "-", "*", "/", "%", "&", "|", "^", "~", "<", ">", "(", ")",
-    "[", "]", ",", ".", ":",
+    "[", "]", ",", ".", ":", ";",
+];
+
+/// How a single Python expression reaches a module. Each of these is read as the module's name.
+const IMPORTS: [(&str, &str); 4] = [
+    ("__import__('random')", "random"),
+    ("__import__(\"random\")", "random"),
+    ("__import__('math')", "math"),
+    ("__import__(\"math\")", "math"),
 ];
 
 /// Splits `source` into tokens, ending with [`Kind::End`].
@@ -34,6 +42,11 @@ pub(super) fn tokens(source: &str) -> Result<Vec<Token<'_>>, ExpressionError> {
         if let Some((operator, advice)) = crate::foreign_operators::operator(rest) {
             return Err(ExpressionError::new(start, format!("unexpected \"{operator}\"")).next(advice));
         }
+        if let Some((call, module)) = IMPORTS.into_iter().find(|(call, _)| rest.starts_with(call)) {
+            tokens.push(Token { kind: Kind::Name, text: module, start });
+            start += call.len();
+            continue;
+        }
         let (kind, len) = match first {
             space if space.is_whitespace() => {
                 start += space.len_utf8();
@@ -43,7 +56,9 @@ pub(super) fn tokens(source: &str) -> Result<Vec<Token<'_>>, ExpressionError> {
                 start += rest.find('\n').unwrap_or(rest.len());
                 continue;
             }
-            '0'..='9' => (Kind::Number, run(rest, |c| c.is_ascii_alphanumeric() || c == '.')),
+            _ if rest.strip_prefix('.').unwrap_or(rest).starts_with(|c: char| c.is_ascii_digit()) => {
+                (Kind::Number, run(rest, |c| c.is_ascii_alphanumeric() || c == '.' || c == '_'))
+            }
             letter if letter.is_ascii_alphabetic() || letter == '_' => {
                 (Kind::Name, run(rest, |c| c.is_ascii_alphanumeric() || c == '_'))
             }

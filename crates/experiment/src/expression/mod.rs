@@ -1,11 +1,12 @@
 //! Per-peer numeric expressions over `peerid`, such as `100 if peerid == 1 else 0`.
 //!
-//! The language is a subset of Starlark's expressions: no loops, no strings, and only a few numeric functions.
+//! The language is a subset of Python's expressions: no loops, no strings, and only a few numeric functions.
 //! Evaluation is therefore linear in the length of the text, takes a fraction of a second for a million peers, and
 //! needs no timeout.
 
 mod evaluate;
 mod lexer;
+mod modules;
 mod parse;
 
 use std::sync::Arc;
@@ -68,6 +69,11 @@ impl Expression {
         Ok(Self { source: source.into(), root, scope })
     }
 
+    /// Returns the source with this seed written into it, if it draws random numbers and sets no seed of its own.
+    pub(crate) fn seeded(&self, seed: u64) -> Option<String> {
+        (self.scope.draws > 0 && self.scope.seed.is_none()).then(|| format!("random.seed({seed}); {}", self.source))
+    }
+
     /// Binds a variable other than `peerid`. Names that were not passed to `parse` are ignored.
     pub fn bind(&mut self, variable: &str, value: f64, whole: bool) {
         let number = if whole { Number::Int(value as i64) } else { Number::Float(value) };
@@ -79,7 +85,7 @@ impl Expression {
     /// # Errors
     /// Fails if a peer's value is not an integer from 0 to [`COUNT_MAX`]; the problem names the first such peer.
     pub fn values(&mut self, peers: u32) -> Result<Arc<[u64]>, Problem> {
-        if !self.scope.used("peerid") {
+        if !self.scope.used("peerid") && self.scope.draws == 0 {
             let value = self.value(1)?;
             return Ok(std::iter::repeat_n(value, peers as usize).collect());
         }
@@ -87,6 +93,7 @@ impl Expression {
     }
 
     fn value(&mut self, peerid: u32) -> Result<u64, Problem> {
+        self.scope.peer = peerid;
         self.scope.bind("peerid", Number::Int(i64::from(peerid)));
         let with_peerid = |error: ExpressionError| {
             let message = format!("{} (for peerid {peerid})", error.message);

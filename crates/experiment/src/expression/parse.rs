@@ -1,4 +1,4 @@
-//! An operator-precedence parser with Starlark's precedences (Python's, without chained comparisons).
+//! An operator-precedence parser with Python's precedences.
 
 use super::evaluate::Scope;
 use super::lexer::{Kind, Token, tokens};
@@ -32,6 +32,10 @@ pub(super) enum Node {
     Index(Box<[Spanned; 2]>),
     List(Vec<Spanned>),
     Call(Function, Vec<Spanned>),
+    /// A comparison or a chain of them, as in `1 < peerid < 5`: the first operand, and each link.
+    Compare(Box<Spanned>, Vec<(Binary, Spanned)>),
+    /// A call of `random`, with its position among those calls.
+    Draw(Random, Vec<Spanned>, u64),
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -61,6 +65,7 @@ pub(super) enum Binary {
     Divide,
     FloorDivide,
     Remainder,
+    Power,
 }
 
 /// The built-in functions.
@@ -75,9 +80,42 @@ pub(super) enum Function {
     Min,
     Range,
     Sum,
+    Pow,
+    Math(Math),
 }
 
-const FUNCTIONS: [(&str, Function); 9] = [
+/// The functions of floating-point numbers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Math {
+    Ceil,
+    Exp,
+    Floor,
+    Log,
+    Log2,
+    Round,
+    Sqrt,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Random {
+    Choice,
+    Integer,
+    Range,
+    Uniform,
+    Unit,
+}
+
+const MODULES: [&str; 2] = ["math", "random"];
+
+const DRAWS: [(&str, Random); 5] = [
+    ("random.choice", Random::Choice),
+    ("random.randint", Random::Integer),
+    ("random.random", Random::Unit),
+    ("random.randrange", Random::Range),
+    ("random.uniform", Random::Uniform),
+];
+
+const FUNCTIONS: [(&str, Function); 18] = [
     ("abs", Function::Abs),
     ("bool", Function::Bool),
     ("float", Function::Float),
@@ -85,8 +123,17 @@ const FUNCTIONS: [(&str, Function); 9] = [
     ("len", Function::Len),
     ("max", Function::Max),
     ("min", Function::Min),
+    ("pow", Function::Pow),
     ("range", Function::Range),
+    ("round", Function::Math(Math::Round)),
     ("sum", Function::Sum),
+    ("math.ceil", Function::Math(Math::Ceil)),
+    ("math.exp", Function::Math(Math::Exp)),
+    ("math.floor", Function::Math(Math::Floor)),
+    ("math.log", Function::Math(Math::Log)),
+    ("math.log2", Function::Math(Math::Log2)),
+    ("math.pow", Function::Pow),
+    ("math.sqrt", Function::Math(Math::Sqrt)),
 ];
 
 /// Each binary operator's text and precedence; higher binds more tightly.
@@ -123,6 +170,7 @@ pub(super) fn parse(source: &str, scope: &mut Scope) -> Result<Spanned, Expressi
         return Err(error.next(EXAMPLE));
     }
     let mut parser = Parser { tokens, position: 0, depth: 0, scope };
+    parser.preamble()?;
     let root = parser.test()?;
     match parser.peek().kind {
         Kind::End => Ok(root),
@@ -154,6 +202,25 @@ impl<'a> Parser<'a, '_> {
             self.advance();
         }
         met
+    }
+
+    /// Parses the statements that may precede the expression: `import random;` and `random.seed(7);`.
+    fn preamble(&mut self) -> Result<(), ExpressionError> {
+        loop {
+            let rest = &self.tokens[self.position..];
+            let Some(length) = rest.iter().position(|token| token.text == ";") else { return Ok(()) };
+            let words: Vec<&str> = rest[..length].iter().map(|token| token.text).collect();
+            match words.as_slice() {
+                ["import", names @ ..] if names.iter().all(|name| *name == "," || MODULES.contains(name)) => {}
+                ["from", module, "import", ..] if MODULES.contains(module) => {}
+                ["random", ".", "seed", "(", seed, ")"] if let Ok(seed) = seed.parse() => self.scope.seed = Some(seed),
+                _ => {
+                    let error = ExpressionError::new(rest[length].start, "unexpected \";\"");
+                    return Err(error.next("it can only follow import math, import random or random.seed(7)"));
+                }
+            }
+            self.position += length + 1;
+        }
     }
 
     /// Parses `value if condition else other`, which has the lowest precedence.
@@ -221,15 +288,21 @@ impl<'a> Parser<'a, '_> {
             let Some(precedence) = precedence.filter(|&precedence| precedence >= min_precedence) else {
                 return Ok(left);
             };
-            if precedence == COMPARISON && std::mem::replace(&mut compared, true) {
-                let message = format!("comparisons cannot be chained with \"{}\"", token.text);
-                return Err(ExpressionError::new(token.start, message).next("write: 1 <= peerid and peerid <= 5"));
-            }
+            let is_chained = precedence == COMPARISON && std::mem::replace(&mut compared, true);
             self.position += 1 + usize::from(membership == Some(true));
-            let pair = Box::new([left, self.nested(|parser| parser.binary(precedence + 1))?]);
+            let right = self.nested(|parser| parser.binary(precedence + 1))?;
+            if is_chained {
+                let (Node::Compare(_, links), Some((_, operator, _))) = (&mut left.node, operator) else {
+                    let error = ExpressionError::new(token.start, "\"in\" cannot be chained with a comparison");
+                    return Err(error.next("join them with \"and\""));
+                };
+                links.push((*operator, right));
+                continue;
+            }
             let node = match (membership, operator) {
-                (Some(negated), _) => Node::In(pair, negated),
-                (None, Some((_, operator, _))) => Node::Binary(*operator, pair),
+                (Some(negated), _) => Node::In(Box::new([left, right]), negated),
+                (None, Some((_, operator, COMPARISON))) => Node::Compare(Box::new(left), vec![(*operator, right)]),
+                (None, Some((_, operator, _))) => Node::Binary(*operator, Box::new([left, right])),
                 (None, None) => unreachable!("something binds"),
             };
             left = Spanned { node, start };
@@ -262,8 +335,10 @@ impl<'a> Parser<'a, '_> {
                     value = Spanned { node: Node::Index(Box::new([value, index])), start };
                 }
                 "**" => {
-                    let error = ExpressionError::new(token.start, "the operator ** is not supported");
-                    return Err(error.next("write peerid * peerid, or 1 << peerid for a power of two"));
+                    self.advance();
+                    let start = value.start;
+                    let exponent = self.nested(Self::unary)?;
+                    return Ok(Spanned { node: Node::Binary(Binary::Power, Box::new([value, exponent])), start });
                 }
                 _ => return Ok(value),
             }
@@ -312,16 +387,12 @@ impl<'a> Parser<'a, '_> {
 
     fn name(&mut self) -> Result<Spanned, ExpressionError> {
         let token = self.advance();
-        let open = self.peek();
-        if open.text == "(" {
-            let Some((_, function)) = FUNCTIONS.iter().find(|(name, _)| *name == token.text) else {
-                let known = FUNCTIONS.map(|(name, _)| name).join(", ");
-                let error = ExpressionError::new(token.start, format!("unknown function \"{}\"", token.text));
-                return Err(error.next(format!("available: {known}")));
-            };
-            self.advance();
-            let arguments = self.items(")", open)?;
-            return Ok(Spanned { node: Node::Call(*function, arguments), start: token.start });
+        if MODULES.contains(&token.text) && self.eat(".") {
+            let name = format!("{}.{}", token.text, self.advance().text);
+            return self.call(&name, token.start);
+        }
+        if self.peek().text == "(" {
+            return self.call(token.text, token.start);
         }
         let position = self.scope.find(token.text).ok_or_else(|| {
             let error = ExpressionError::new(token.start, format!("unknown variable \"{}\"", token.text));
@@ -332,6 +403,35 @@ impl<'a> Parser<'a, '_> {
             }
         })?;
         Ok(Spanned { node: Node::Variable(position), start: token.start })
+    }
+
+    /// Parses a call after its function's name, which may omit the module.
+    fn call(&mut self, name: &str, start: usize) -> Result<Spanned, ExpressionError> {
+        let is_meant = |known: &str| known == name || known.split_once('.').is_some_and(|(_, short)| short == name);
+        let node = if let Some((_, function)) = FUNCTIONS.into_iter().find(|(known, _)| is_meant(known)) {
+            Node::Call(function, self.arguments(name)?)
+        } else if let Some((_, function)) = DRAWS.into_iter().find(|(known, _)| is_meant(known)) {
+            let arguments = self.arguments(name)?;
+            self.scope.draws += 1;
+            Node::Draw(function, arguments, self.scope.draws)
+        } else {
+            let error = ExpressionError::new(start, format!("unknown function \"{name}\""));
+            if matches!(name, "random.seed" | "random.Random") {
+                return Err(error.next("to fix the seed, write: random.seed(7); random.randint(1, 5)"));
+            }
+            let functions = FUNCTIONS.map(|(known, _)| known).join(", ");
+            let draws = DRAWS.map(|(known, _)| known).join(", ");
+            return Err(error.next(format!("available: {functions}, {draws}")));
+        };
+        Ok(Spanned { node, start })
+    }
+
+    fn arguments(&mut self, function: &str) -> Result<Vec<Spanned>, ExpressionError> {
+        let open = self.advance();
+        if open.text != "(" {
+            return Err(ExpressionError::new(open.start, format!("expected \"(\" after {function}")));
+        }
+        self.items(")", open)
     }
 
     fn items(&mut self, end: &str, open: Token<'a>) -> Result<Vec<Spanned>, ExpressionError> {
@@ -400,6 +500,7 @@ fn is_keyword(text: &str) -> bool {
 }
 
 fn number(text: &str) -> Option<Number> {
+    let text = &text.replace('_', "");
     let radix = |digits: &str, radix| i64::from_str_radix(digits, radix).ok().map(Number::Int);
     match text.get(..2) {
         Some("0x" | "0X") => radix(&text[2..], 16),

@@ -41,6 +41,38 @@ fn expressions_evaluate_per_peer() {
 }
 
 #[test]
+fn python_spellings_give_the_values_of_python() {
+    let same = [
+        ("2**peerid", [2, 4, 8, 16]),
+        ("-2**2 + 2**3**2 + pow(peerid, 2)", [509, 512, 517, 524]),
+        ("16 * 2**-peerid", [8, 4, 2, 1]),
+        ("1_000 if 1 < peerid <= 3 else 0", [0, 1000, 1000, 0]),
+        ("(1 < peerid) < 1", [1, 0, 0, 0]),
+        ("round(peerid + .5)", [2, 2, 4, 4]),
+        ("import math; math.ceil(math.sqrt(peerid)) + math.floor(math.log2(peerid))", [1, 3, 3, 4]),
+    ];
+    for (source, expected) in same {
+        assert_eq!(values(source, 4), Ok(expected.into()), "{source}");
+    }
+}
+
+#[test]
+fn random_draws_cover_their_range_and_follow_the_seed() {
+    let drawn = |source: &str| values(source, 200).unwrap();
+    for source in [
+        "random.randint(1,3)",
+        "__import__('random').randrange(1, 4)",
+        "from random import choice; choice([1, 2, 3])",
+        "int(random.uniform(1, 4))",
+        "1 + (random.random() < 0.5) + (random.random() < 0.5)",
+    ] {
+        assert_eq!(std::collections::BTreeSet::from_iter(drawn(source)), [1, 2, 3].into(), "{source}");
+        assert_eq!(drawn(source), drawn(&format!("random.seed(1); {source}")));
+        assert_ne!(drawn(source), drawn(&format!("random.seed(2); {source}")));
+    }
+}
+
+#[test]
 fn errors_have_a_location_and_an_example() {
     let example = "(for example: 100 if peerid == 1 else 0)";
     let after = format!("line 1, column 14: expected an expression after \"==\" {example}");
@@ -59,9 +91,12 @@ fn errors_have_a_location_and_an_example() {
         "line 1, column 1: the value is 0.5, not a whole number; use // or int() (for peerid 1)"
     );
     assert_eq!(error_of("\u{e4} + 1"), "line 1, column 1: unexpected character \"\u{e4}\"");
-    assert!(error_of("1 < peerid < 3").contains("write: 1 <= peerid and peerid <= 5"));
+    assert!(error_of("1 < peerid in [3]").contains("cannot be chained"));
     assert!(error_of("open(\"/etc/passwd\")").contains("strings are not allowed"));
-    assert!(error_of("2 ** peerid").contains("** is not supported"));
+    assert!(error_of("random.randint(5, 1)").contains("nothing to choose from"));
+    assert!(error_of("random.gauss(5, 1)").contains("random.randint"));
+    assert!(error_of("import os; 1").contains("import random"));
+    assert!(error_of("int(math.sqrt(-1))").contains("undefined"));
     assert!(error_of("open(1)").contains("unknown function \"open\""));
     assert!(error_of("[x for x in range(9)]").contains("no loops"));
 }
@@ -112,7 +147,8 @@ proptest! {
     fn evaluator_never_panics_on_arbitrary_tokens(words in proptest::collection::vec(
         prop::sample::select(vec!["peerid", "peers", "1", "0", "9223372036854775807", "2.5", "if", "else", "and", "or",
             "not", "in", "(", ")", "[", "]", ",", "+", "-", "*", "/", "//", "%", "<<", ">>", "==", "<", "~", "&", "|",
-            "^", "range(", "min(", "max(", "sum(", "len(", "abs(", "int(", "float(", "True"]), 0..30)) {
+            "^", "range(", "min(", "max(", "sum(", "len(", "abs(", "int(", "float(", "True", "**", ";", "round(",
+            "random.randint(", "random.choice(", "random.randrange(", "math.log("]), 0..30)) {
         fuzz_expression(words.join(" ").as_bytes());
     }
 

@@ -31,12 +31,15 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] explore: Option<Value<'v>>,
         #[starlark(require = named)] explore_check: Option<Value<'v>>,
         #[starlark(require = named)] allow: Option<Value<'v>>,
+        #[starlark(require = named)] watch: Option<Value<'v>>,
         eval: &mut Evaluator<'v, '_, '_>,
     ) -> anyhow::Result<NoneType> {
         anyhow::ensure!(!title.is_empty(), "the experiment needs a title");
         anyhow::ensure!(eval.module().extra_value().is_none(), "a file can call experiment() only once");
         // Validate the arguments here, so that errors point at this call.
-        read::explore(explore, &read::parameters(parameters, protocol)?)?;
+        let declared = read::parameters(parameters, protocol)?;
+        read::explore(explore, &declared)?;
+        read::watch(watch, &declared)?;
         super::programs::protocol(protocol)?;
         read::seed(seed)?;
         read::allow(allow)?;
@@ -69,6 +72,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
             ("explore", or_none(explore)),
             ("explore_check", or_none(explore_check)),
             ("allow", or_none(allow)),
+            ("watch", or_none(watch)),
         ]));
         eval.module().set_extra_value(arguments);
         Ok(NoneType)

@@ -46,6 +46,7 @@ pub(crate) struct Definition {
     pub(crate) declares_stop: bool,
     pub(crate) seed: Option<u64>,
     pub(crate) explore: read::Alternatives,
+    pub(crate) watch: crate::Values,
     pub(crate) allow: Vec<rumormill_core::property::Gap>,
 }
 
@@ -80,6 +81,7 @@ fn read_definition(file: &str, source: &str) -> Result<(Definition, usize), Prob
             declares_stop: is_given("stop"),
             seed: read::seed(field(&fields, "seed"))?,
             explore: read::explore(field(&fields, "explore"), &parameters)?,
+            watch: read::watch(field(&fields, "watch"), &parameters)?,
             allow: read::allow(field(&fields, "allow"))?,
             title: text("title"),
             about: text("about"),

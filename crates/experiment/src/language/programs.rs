@@ -35,13 +35,22 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         new(ProgramKind::LockStep, read::strings("the command", Some(command))?, [folder, name, timeout])
     }
 
-    /// A program with its own sockets, which is started once for each peer.
+    /// A program with its own sockets, which is started once for each peer. With `function`, the command is a Python
+    /// file, and that function of it is called.
     fn program<'v>(
         command: Value<'v>,
         #[starlark(require = named)] folder: Option<&str>,
         #[starlark(require = named)] name: Option<&str>,
+        #[starlark(require = named)] function: Option<&str>,
+        heap: Heap<'v>,
     ) -> anyhow::Result<Data> {
-        new(ProgramKind::Reporter, read::strings("the command", Some(command))?, [folder, name, None])
+        let command = read::strings("the command", Some(command))?;
+        anyhow::ensure!(
+            function.is_none() || command.len() == 1,
+            "with a function, name only its Python file: program([\"peer.py\"], function = \"main\")"
+        );
+        let arguments = function.map(|function| (Program::FUNCTION.to_string(), heap.alloc(function)));
+        with_arguments(new(ProgramKind::Reporter, command, [folder, name, None])?, arguments.into_iter().collect())
     }
 
     /// Unmodified programs in virtual time, one for each host.

@@ -224,6 +224,20 @@ pub(super) fn strings(name: &str, value: Option<Value<'_>>) -> anyhow::Result<Ve
     list.into_iter().map(text).collect::<Option<_>>().ok_or_else(|| anyhow::anyhow!("{name} must be a list of strings"))
 }
 
+/// Reads `watch`, which gives some of the parameters one value each.
+pub(super) fn watch(value: Option<Value<'_>>, parameters: &[Parameter]) -> anyhow::Result<crate::Values> {
+    let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(crate::Values::new()) };
+    let Ok(serde_json::Value::Object(values)) = value.to_json_value() else {
+        anyhow::bail!("watch must be a dictionary such as {{\"messages\": \"30\"}}, not {}", describe(value));
+    };
+    for (name, value) in &values {
+        let parameter = parameters.iter().find(|parameter| parameter.name == *name);
+        let parameter = parameter.ok_or_else(|| anyhow::anyhow!("watch: \"{name}\" is not a declared parameter"))?;
+        parameter.read(value).map_err(|problem| anyhow::anyhow!("watch: {problem}"))?;
+    }
+    Ok(values.into_iter().collect())
+}
+
 pub(super) fn items<'v>(value: Value<'v>) -> Option<Vec<Value<'v>>> {
     let list = UnpackListOrTuple::<Value<'v>>::unpack_value(value).ok().flatten()?;
     (list.items.len() <= ENTRIES_MAX).then_some(list.items)

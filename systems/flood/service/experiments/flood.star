@@ -22,4 +22,5 @@ experiment(
     stop = targets_met(within = "60s"),
     check = [],  # Checks would slow a run of a million peers; --check all turns them on.
     explore_check = all_properties(),
+    watch = {"messages": "45 if peerid == 1 else 0", "create_every": "1s"},  # The defaults end within two seconds.
 )

@@ -1,0 +1,1 @@
+../../../python/rumormill/ipv8.py
