@@ -134,7 +134,7 @@ fn an_unknown_title_suggests_others() {
     for typed in ["Toy Stroy", "toystory", "Boy Story"] {
         movies(&["find", typed]).expect(1).expect_stderr(&["did you mean \"Toy Story (1995)\""]);
     }
-    let hint = movies(&["find", "Zardoz"]).expect(1).expect_stderr(&["sample", "--data"]).err;
+    let hint = movies(&["find", "The Thing"]).expect(1).expect_stderr(&["sample", "--data"]).err;
     let suggested: Vec<&str> = hint.split('"').skip(3).step_by(2).collect();
     assert_eq!(suggested.len(), 3, "{hint}");
     for title in suggested {
@@ -145,7 +145,7 @@ fn an_unknown_title_suggests_others() {
     let catalogue: String = (2..200).map(|id| format!("{id},Part {id}\n")).collect();
     let folder = data(&format!("1,Wild Strawberries\n{catalogue}"), "1,1,4\n");
     let average = |title| run(folder.path(), ["movies", "--data", ".", "average", title]);
-    for typed in ["Mild Strawberries", "Wilt Strawberies"] {
+    for typed in ["Mild Strawberries", "Wilt Strawberies", "The Wilt Strawberies"] {
         average(typed).expect(1).expect_stderr(&["did you mean \"Wild Strawberries\"?"]);
     }
     average("Zardoz").expect(1).expect_stderr(&["try \"Part 10\""]);

@@ -60,13 +60,18 @@ pub(super) fn listed(titles: impl IntoIterator<Item = impl AsRef<str>>) -> Strin
 /// Returns titles that share a prefix or a word with `typed`. The empty prefix covers all of a small catalogue.
 fn candidates(servers: &mut dyn Servers, typed: &str) -> BTreeSet<String> {
     let mut titles = BTreeSet::new();
-    for length in [0, 2, 4, 8] {
-        let query = Query::Titles { prefix: typed.chars().take(length).collect(), most: MAX_TITLES as u32 };
+    let mut words = words(typed);
+    let mut prefixes: BTreeSet<String> = BTreeSet::new();
+    // MovieLens often moves the article to the end, as in "Matrix, The".
+    for text in [typed.to_lowercase(), words.join(" ")] {
+        prefixes.extend([0, 2, 3, 4, 6, 8].map(|length| text.chars().take(length).collect::<String>()));
+    }
+    for prefix in prefixes {
+        let query = Query::Titles { prefix, most: MAX_TITLES as u32 };
         if let Ok(Answer::Titles(found)) = retry_briefly(|| servers.query(query.clone())) {
             titles.extend(found);
         }
     }
-    let mut words = words(typed);
     words.sort_by_key(|word| Reverse(word.len()));
     for word in words.iter().take(WORDS_MAX) {
         titles.extend(retry_briefly(|| servers.matching_titles(word)).unwrap_or_default());
@@ -88,7 +93,8 @@ fn similarity(typed: &str, title: &str) -> f64 {
     typed.iter().map(best_match).sum::<f64>() / typed.len().max(1) as f64
 }
 
+/// Splits a text into lowercase words. Articles are omitted, because they would make unrelated titles similar.
 fn words(text: &str) -> Vec<String> {
     let words = text.split(|letter: char| !letter.is_alphanumeric());
-    words.filter(|word| !word.is_empty()).map(str::to_lowercase).collect()
+    words.map(str::to_lowercase).filter(|word| !matches!(word.as_str(), "" | "a" | "an" | "the")).collect()
 }
