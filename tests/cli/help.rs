@@ -1,24 +1,79 @@
-//! Snapshots of the help texts. `cargo insta review` (or `INSTA_UPDATE=always`) accepts intended changes.
+//! The help texts, and the manual's reference that is generated from them.
 
-use crate::support::{folder, run};
+use std::fs;
 
-const COMMANDS: &str = "lab,list,run,explore,collect,merge,check,maelstrom,maelstrom test,show,logs,debug,images,replay,branch,compare,reproduce,export,chart,new,completions,movies,store,\
-                        store up,store init,store serve,store add,store remove,store evict,store status,store backup,store restore,store replica,store frontend,ring,ring node,ring leave,ring backup,ring restore,\
-                        ring put,ring get,ring sync,ring trash,ring trash list,ring trash restore,ring map,ring share,ring shared,ring unshare,ring delete,ring gc,ring lookup,ring peers,ring size,ring invite,ring revoke,ring watch,tracker,overlay,overlay node,\
-                        overlay nodes,overlay explain,overlay forward,overlay forwards,overlay unforward,snoop,lan,keygen,\
-                        community,community create,community join,community node,community status,community post,community read,community follow,\
-                        community undo,community grant,community revoke,community open,community close";
+use crate::support::{folder, root, run};
+
+const REFERENCE: &str = "docs/reference/commands.md";
+
+const INTRODUCTION: &str = "# Commands
+
+This page is generated from `--help`. An experiment adds options of its own, which `rumormill explore EXPERIMENT --help` lists.
+See also the [exit codes](exit-codes.md).
+";
+
+/// Returns the first word of each row in the sections of a help text that list commands.
+fn subcommands(help: &str, is_top: bool) -> Vec<&str> {
+    let sections = help.split("\n\n").take_while(|section| !section.starts_with("Options"));
+    let is_list = |section: &&str| section.starts_with("Commands:") || is_top && !section.starts_with("Test what");
+    let rows = sections.filter(is_list).flat_map(str::lines).filter_map(|line| line.strip_prefix("  "));
+    rows.filter_map(|row| row.split(' ').next()).filter(|name| !["", "help"].contains(name)).collect()
+}
+
+/// Returns the sections of the reference for a command and those below it.
+fn sections(command: &[&str]) -> String {
+    let output = run(folder().path(), command[1..].iter().chain(&["--help"])).expect(0);
+    assert_eq!(output.err, "", "help belongs on standard output");
+    let lines: Vec<&str> = output.out.lines().map(str::trim_end).collect();
+    let own = format!("\n## {}\n\n```text\n{}\n```\n", command.join(" "), lines.join("\n"));
+    let below = subcommands(&output.out, command.len() == 1).into_iter();
+    below.fold(own, |text, name| text + &sections(&[command, &[name]].concat()))
+}
 
 #[test]
-fn help_texts_match_snapshots() {
-    let folder = folder();
-    for command in COMMANDS.split(',').chain([""]) {
-        let arguments: Vec<&str> = command.split(' ').chain(["--help"]).filter(|word| !word.is_empty()).collect();
-        let output = run(folder.path(), arguments).expect(0);
-        assert_eq!(output.err, "", "help belongs on standard output");
-        assert!(output.out.contains("rumormill"), "no example in {command:?}:\n{}", output.out);
-        let name = if command.is_empty() { "rumormill".into() } else { command.replace(' ', "-") };
-        insta::assert_snapshot!(name, output.out);
+fn the_reference_has_the_help_of_every_command() {
+    let text = format!("{INTRODUCTION}{}", sections(&["rumormill"]));
+    assert!(text.contains("## rumormill ring trash restore\n"));
+    if std::env::var_os("RUMORMILL_UPDATE_MANUAL").is_some() {
+        fs::write(root().join(REFERENCE), &text).unwrap();
+    }
+    let is_current = fs::read_to_string(root().join(REFERENCE)).unwrap() == text;
+    assert!(is_current, "{REFERENCE} is out of date; run this test with RUMORMILL_UPDATE_MANUAL=1");
+}
+
+#[test]
+fn the_readme_the_manual_and_the_page_offer_the_ways_in_of_the_help() {
+    let help = run(folder().path(), ["--help"]).expect(0).out;
+    let section = help.split("\n\n").find(|section| section.starts_with("Test what you have")).unwrap();
+    let commands: Vec<&str> = section.lines().skip(1).filter_map(|row| row.rsplit("  ").next()).collect();
+    assert!(commands[0].ends_with("--server") && commands[1].contains("compose.yaml"), "{commands:?}");
+    for file in ["README.md", "docs/start/which-way.md", "ui/src/ways-in.ts"] {
+        let text = fs::read_to_string(root().join(file)).unwrap();
+        let offered: Vec<&str> = text.split(['`', '"', '\'']).filter(|quoted| commands.contains(quoted)).collect();
+        assert_eq!(offered, commands, "{file}");
+    }
+}
+
+#[test]
+fn an_unknown_command_gets_a_suggestion_that_the_help_lists() {
+    for (line, tip) in [
+        ("search raft", "'explore'"),
+        ("test raft", "'explore'"),
+        ("raft", "'explore raft'"),
+        ("explor raft", "'explore'"),
+        ("shart", "'chart'"),
+    ] {
+        let output = run(folder().path(), line.split(' ')).expect(2).expect_stderr(&[tip]);
+        assert!(!output.err.contains("shard"), "{output:#?}");
+    }
+}
+
+#[test]
+fn a_history_without_its_model_gets_one_to_try() {
+    for options in [&[][..], &["--model", "register"]] {
+        let output = run(&root().join("tests/cli/histories"), [&["check", "stale-read.edn"], options].concat());
+        let output = output.expect(2).expect_stderr(&["--model rw-register"]);
+        assert!(!output.err.contains("bank"), "{output:#?}");
     }
 }
 

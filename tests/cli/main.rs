@@ -8,6 +8,8 @@ mod check;
 mod compare;
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 mod containers;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod doctor;
 mod documented;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod endings;

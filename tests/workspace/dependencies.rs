@@ -28,7 +28,23 @@ const WORKBENCH: [(&str, &[&str]); 19] = [
     ("programs", &["core", "check", "sim", "kernel", "fs", "supervisor"]),
     ("run", &["core", "check", "sim", "fs", "trace", "net", "experiment", "images", "supervisor", "programs"]),
     ("lab-server", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run"]),
-    ("cli", &["core", "check", "sim", "fs", "trace", "net", "experiment", "images", "programs", "run", "lab-server"]),
+    (
+        "cli",
+        &[
+            "core",
+            "check",
+            "sim",
+            "fs",
+            "trace",
+            "net",
+            "experiment",
+            "images",
+            "supervisor",
+            "programs",
+            "run",
+            "lab-server",
+        ],
+    ),
 ];
 
 const SDK: [&str; 3] = ["core", "check", "sim"];

@@ -44,9 +44,10 @@ impl Run for CheckArgs {
         };
         let extension = std::path::Path::new(name).extension();
         if name == "-" || extension.is_some_and(|end| ["edn", "jsonl", "log", "txt"].iter().any(|it| end == *it)) {
-            return Err(Failure::input(anyhow::anyhow!("{name} looks like a history; name its model with --model")));
+            return Err(history::lack_of_model(name));
         }
-        let run = context.folders.open(name)?;
+        let is_json = extension.is_some_and(|end| end == "json") && !name.ends_with("run.json");
+        let run = context.folders.open(name).map_err(|why| if is_json { history::lack_of_model(name) } else { why })?;
         let checked = context.workbench()?.check_recorded(&run, &self.property)?;
         if self.json.json {
             output::json(&checked);

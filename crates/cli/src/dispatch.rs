@@ -11,11 +11,11 @@ use rumormill_run::Registry;
 
 use crate::{Command, CommandResult, Context, Exit, Failure, Folders, Run, command::parsed, serve::LabArgs};
 use crate::{
-    branch, check, cluster, compare, debug, explore, help, images, list, maelstrom, new, options, output, recorded,
-    reproduce, run,
+    branch, check, cluster, compare, debug, doctor, explore, help, images, list, maelstrom, new, options, output,
+    recorded, reproduce, run, unknown,
 };
 
-/// Rumormill finds bugs in distributed protocols. It runs yours in a deterministic simulator under crashes, partitions
+/// Rumormill finds bugs in distributed systems. It runs yours in a deterministic simulator under crashes, partitions
 /// and message loss, shrinks a failing run, and shows its cause.
 #[derive(Parser)]
 #[command(
@@ -26,11 +26,6 @@ use crate::{
 Find a bug in Raft:
   rumormill explore raft --bug always-truncates
   rumormill explore raft --help          list its parameters and the other injected bugs
-
-Start your own protocol:
-  rumormill new gossip --python          without --python, a Rust crate
-  cd gossip
-  rumormill explore gossip
 
 Watch a run:
   rumormill                              start the lab and open its page
@@ -76,6 +71,7 @@ const BUILT_IN: &[(&str, &[(&str, Command)])] = &[
     (
         "Other commands",
         &[
+            ("doctor", Command::new::<doctor::DoctorArgs>()),
             ("list", Command::new::<list::ListArgs>()),
             ("images", Command::new::<images::ImagesArgs>()),
             ("reproduce", Command::new::<reproduce::ReproduceArgs>()),
@@ -87,6 +83,11 @@ const BUILT_IN: &[(&str, &[(&str, Command)])] = &[
     ),
 ];
 
+const OF_SYSTEMS: &str = "Systems and extensions";
+
+/// The built-in commands whose help leaves out `--experiments` and `--runs`, as that of the systems does.
+const WITHOUT_FOLDERS: [&str; 4] = ["new", "doctor", "images", "completions"];
+
 fn built_in() -> impl Iterator<Item = &'static (&'static str, Command)> {
     BUILT_IN.iter().flat_map(|(_, commands)| *commands)
 }
@@ -94,7 +95,7 @@ fn built_in() -> impl Iterator<Item = &'static (&'static str, Command)> {
 /// Returns the heading under which `--help` lists a command.
 fn group(name: &str) -> &'static str {
     let group = BUILT_IN.iter().find(|(_, commands)| commands.iter().any(|(known, _)| *known == name));
-    group.map_or("Systems and extensions", |(heading, _)| heading)
+    group.map_or(OF_SYSTEMS, |(heading, _)| heading)
 }
 
 /// Finds a command and builds its definition.
@@ -122,8 +123,11 @@ pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
         "--version" | "-V" => Vec::new(),
         name => find(name).map_or_else(all, |(_, definition)| vec![definition]),
     });
+    let is_command = table.find_subcommand(first).is_some();
+    let hides_folders = is_command && (group(first) == OF_SYSTEMS || WITHOUT_FOLDERS.contains(&first));
+    let table = if hides_folders { help::without_folders(table) } else { table };
     let is_maelstrom = first == "maelstrom";
-    let arguments = options::rewrite(arguments, &table, &gallery);
+    let arguments = options::rewrite(arguments.clone(), &table, &gallery);
     let for_help = arguments.iter().any(help::is_request).then(|| table.clone());
     let table = if for_help.is_some() { help::with_groups(table, group) } else { table };
     let matches = match table.try_get_matches_from(&arguments) {
@@ -140,6 +144,9 @@ pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
             return ExitCode::from(maelstrom::BAD_ARGUMENTS);
         }
         Err(mut error) => {
+            if !is_command && error.get(ContextKind::InvalidSubcommand) == Some(&ContextValue::String(first.into())) {
+                unknown::suggest(&mut error, first, &all(), gallery);
+            }
             for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
                 if let Some(ContextValue::String(text)) = error.get(kind) {
                     error.insert(kind, ContextValue::String(output::without_password(text)));

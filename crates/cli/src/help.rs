@@ -1,4 +1,4 @@
-//! The parts of `--help` that clap cannot derive: commands in groups, and an experiment's parameters.
+//! The parts of `--help` that clap cannot derive: the ways in, commands in groups, and an experiment's parameters.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -7,6 +7,7 @@ use clap::Command;
 use rumormill_experiment::{Experiment, Gallery, Kind, Parameter, Values};
 use serde_json::Value as Json;
 
+use crate::ways_in::WAYS_IN;
 use crate::{options, output};
 
 /// The maximum width of a help text, in columns.
@@ -23,11 +24,18 @@ pub(crate) fn with_groups(table: Command, group: impl Fn(&str) -> &'static str) 
     let width = visible.iter().map(|command| command.get_name().len()).max().unwrap_or(0);
     let row = |it: &&Command| (format!("{:width$}", it.get_name()), it.get_about().unwrap_or_default().to_string());
     let groups = visible.chunk_by(|one, other| group(one.get_name()) == group(other.get_name()));
-    let sections: Vec<_> = groups.map(|it| section(group(it[0].get_name()), it.iter().map(row))).collect();
+    let ways = WAYS_IN.map(|way| (way.subject.into(), way.command.replace("rumormill", table.get_name())));
+    let mut sections = vec![section("Test what you have", ways.into_iter())];
+    sections.extend(groups.map(|it| section(group(it[0].get_name()), it.iter().map(row))));
     let options = heading("Options of the lab, which starts if there is no command");
     table.before_help(sections.join("\n\n")).help_template(format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{{before-help}}{options}\n{{options}}{{after-help}}"
     ))
+}
+
+/// Leaves [`Folders`](crate::Folders) out of the help. Every command still accepts them.
+pub(crate) fn without_folders(table: Command) -> Command {
+    table.mut_arg("experiments", |option| option.hide(true)).mut_arg("runs", |option| option.hide(true))
 }
 
 /// Prints the parameter help of the experiment named on the command line, if any.

@@ -5,7 +5,7 @@ mod files;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, anyhow, ensure};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use rumormill_check::jepsen::{Analysis, Checker, Consistency, Datum, History, Model, Order, Outcome, timeline};
 use serde_json::{Value, json};
@@ -15,6 +15,9 @@ use crate::{CommandResult, Exit, Failure, output};
 const INVALID: u8 = 1;
 const BAD_INPUT: u8 = 2;
 const UNDECIDED: u8 = 3;
+
+/// How many operations decide which models are suggested.
+const SAMPLE_OPERATIONS: usize = 200;
 
 /// The options for histories.
 #[derive(clap::Args, Clone, Debug)]
@@ -168,6 +171,31 @@ fn check_all(args: &HistoryArgs, paths: &[String], is_json: bool, checker: &Chec
     Ok(code)
 }
 
+/// Returns the error for a history that is given without a model.
+pub(crate) fn lack_of_model(file: &str) -> Failure {
+    let history = Path::new(file).is_file().then(|| files::read(file.as_ref(), None, 1).ok()).flatten();
+    let advice = match history.as_ref().and_then(|history| fitting_models(history, None)) {
+        Some(models) => format!("Its operations fit {models}"),
+        None => format!("The models are {}", Vec::from_iter(Model::NAMED.iter().map(|(name, _)| *name)).join(", ")),
+    };
+    Failure::input(anyhow!("{file} looks like a history; name its model with --model. {advice}"))
+}
+
+/// Names the models that can read the first operations of a history, unless the chosen one can.
+fn fitting_models(history: &History, chosen: Option<Model>) -> Option<String> {
+    let mut sample = History::default();
+    for operation in history.operations.iter().filter(|it| it.outcome == Outcome::Ok).take(SAMPLE_OPERATIONS) {
+        // One after another, so that no model needs a search.
+        sample.invoke(0, &operation.f, operation.argument.clone(), 0).key.clone_from(&operation.key);
+        sample.complete(0, Outcome::Ok, operation.result.clone(), 0);
+    }
+    sample.operations.first()?;
+    let fits = |model| Checker::new(model).check(&sample).is_ok();
+    let fitting = Model::NAMED.iter().filter(|(_, model)| fits(*model));
+    let options: Vec<String> = fitting.map(|(name, _)| format!("--model {name}")).collect();
+    (!options.is_empty() && !chosen.is_some_and(fits)).then(|| options.join(" or "))
+}
+
 fn timeline_name(file: &Path) -> String {
     file.file_stem().filter(|stem| *stem != "-").map_or("history".into(), |stem| stem.display().to_string())
 }
@@ -181,7 +209,10 @@ fn check_file(
     name: &str,
 ) -> anyhow::Result<(History, u8, Option<Value>)> {
     let history = files::read(file, args.order, checker.limit_scale as u64)?;
-    let analysis = checker.check(&history)?;
+    let analysis = checker.check(&history).map_err(|error| match fitting_models(&history, Some(checker.model)) {
+        Some(models) => anyhow!("{error}; the operations fit {models}"),
+        None => error.into(),
+    })?;
     let page = args.html.clone().unwrap_or_else(|| format!("{name}-timeline.html").into());
     let page = write_timeline(page, &file.to_string_lossy(), &history, &analysis);
     let document = is_json.then(|| {

@@ -33,6 +33,7 @@ mod command;
 mod compare;
 mod debug;
 mod dispatch;
+mod doctor;
 mod exhaustive;
 mod exit;
 mod explore;
@@ -58,6 +59,8 @@ pub mod size;
 mod sweep;
 pub mod temp_dir;
 pub mod token;
+mod unknown;
+mod ways_in;
 
 pub use args::{Folders, JsonArgs};
 pub use command::{Command, Context, Run};

@@ -39,7 +39,7 @@ pub use {
     reuse::shared_start::share_start,
     roles::hosted::{Code, Reaction, Stimulus, SwitchPoint},
     roles::{Next, Role, STANDARD_OUTPUT, Start},
-    tracer::has_protection_keys,
+    tracer::{has_protection_keys, try_tracing},
 };
 
 /// The default memory for what runs of supervised programs leave to later ones: outcomes and snapshots.

@@ -52,6 +52,7 @@ use crate::runner::watchdog::Progress;
 
 pub(crate) use image::FrozenProcesses;
 pub(crate) use real_files::Listings;
+pub use start::try_tracing;
 pub(crate) use sys::SDK_OBJECT;
 pub use sys::has_protection_keys;
 

@@ -1,10 +1,10 @@
 //! Programs cannot see what the simulator has put into their processes.
 
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use super::{Log, compile, rumormill, write};
-use crate::support::folder;
+use crate::support::{CommandOutput, finish, folder};
 
 /// Runs the program while its function `stub` has a breakpoint, at which it stalls for 10 s.
 fn log_with_breakpoint(folder: &Path, deed: &str) -> Log {
@@ -36,18 +36,26 @@ fn taking_the_addresses_of_the_simulator_is_refused_and_no_crash() {
     rumormill(folder.path(), "run t.star --no-record").expect(2).expect_stderr(&["where the simulator has its pages"]);
 }
 
+/// Runs the binary as on a machine that lacks a system call.
+fn run_without(call: &str, folder: &Path, words: &str) -> CommandOutput {
+    compile(folder, "without", &include_str!("without_call.c").replace("LACKING", &format!("SYS_{call}")));
+    let mut command = Command::new(folder.join("without"));
+    command.arg(env!("CARGO_BIN_EXE_rumormill")).args(words.split(' ')).current_dir(folder);
+    finish(command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())
+}
+
+#[test]
+fn doctor_says_what_to_do_where_tracing_is_not_allowed() {
+    let output = run_without("ptrace", folder().path(), "doctor").expect(1);
+    output.expect_stdout(&["does not allow ptrace", "seccomp=unconfined", "needs tracing"]);
+}
+
 #[test]
 fn a_machine_without_protection_keys_blames_no_program_that_reads_its_code() {
     let folder = folder();
     compile(folder.path(), "own", include_str!("instrumentation.c"));
-    compile(folder.path(), "without_keys", include_str!("without_keys.c"));
-    let expect = |words: &str, code, error| {
-        let mut command = Command::new(folder.path().join("without_keys"));
-        command.arg(env!("CARGO_BIN_EXE_rumormill")).args(words.split(' ')).current_dir(&folder);
-        let output = command.output().unwrap();
-        let has_error = String::from_utf8_lossy(&output.stderr).contains(error);
-        assert!(output.status.code() == Some(code) && has_error, "{words}: {output:?}");
-    };
+    let expect =
+        |words, code, error| run_without("pkey_alloc", folder.path(), words).expect(code).expect_stderr(&[error]);
     for deed in ["compare", "copy"] {
         let hosts = format!("[host('a', ['./own', '{deed}'])]");
         write(folder.path(), &hosts, "at('500ms', nemesis('1s', kinds = ['pause']))");

@@ -45,6 +45,20 @@ impl Tracees {
     }
 }
 
+/// Starts a traced process, as every host does.
+///
+/// # Errors
+/// When this machine does not allow that. The text follows a program's name, and says what to do.
+pub fn try_tracing() -> Result<(), String> {
+    // A supervisor changes the settings of its thread.
+    let supervisor = std::thread::spawn(|| {
+        let tools = super::Tools::new(Default::default(), Default::default());
+        let tools = tools.map_err(|error| format!("cannot get a page of shared memory: {error}"))?;
+        Tracees::new(tools.into(), Default::default()).start(1)
+    });
+    supervisor.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
 fn refusal((facility, errno): Lack) -> String {
     format!(
         "cannot be simulated, because this machine does not allow {facility} ({}). In Docker, add --security-opt \
