@@ -99,7 +99,11 @@ fn search_finds_every_other_bug() {
 
 #[test]
 fn explanations_show_the_cause_of_90_percent_of_bugs() {
-    assert_eq!(assert_90_percent_are_explained(systems()), 35, "the number of bugs in README.md and docs/results/figures.md");
+    assert_eq!(
+        assert_90_percent_are_explained(systems()),
+        35,
+        "the number of bugs in README.md and docs/results/figures.md"
+    );
 }
 
 #[test]

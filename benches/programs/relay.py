@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A Maelstrom node that keeps 100 messages circling among the nodes, to load the router. See docs/results/figures.md."""
+"""A Maelstrom node that keeps 100 messages circling among the nodes, to load the router."""
 
 import json
 import sys

@@ -182,7 +182,7 @@ fn texts(texts: &[&str]) -> Vec<Vec<u8>> {
     texts.iter().map(|text| text.as_bytes().to_vec()).collect()
 }
 
-/// Returns the built-in experiments and the examples in `docs/experiments.md`.
+/// Returns the built-in experiments and the examples in `docs/reference/experiments.md`.
 fn experiments() -> Result<Vec<Vec<u8>>, Box<dyn Error>> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut files = Vec::new();

@@ -1,15 +1,24 @@
 //! Runs the commands that the manual shows.
 
 use std::fs;
+use std::path::PathBuf;
 
 use rumormill_test_kit::is_full;
 
 use crate::support::{folder, root, run};
 
+/// Returns the pages at or below a path. Each walk-through for an older system has a test of its own.
+fn pages_in(path: PathBuf) -> Vec<PathBuf> {
+    let name = path.file_name().unwrap().to_string_lossy();
+    if name.ends_with(".md") && !name.starts_with("from-") {
+        return vec![path];
+    }
+    fs::read_dir(path).into_iter().flatten().flat_map(|entry| pages_in(entry.unwrap().path())).collect()
+}
+
 /// Extracts the arguments of each `rumormill` command in a code block, up to any comment, pipe or redirection.
 fn commands() -> Vec<Vec<String>> {
-    let pages = fs::read_dir(root().join("docs")).unwrap().map(|entry| entry.unwrap().path());
-    let pages = pages.filter(|path| path.extension().is_some_and(|it| it == "md")).chain([root().join("README.md")]);
+    let pages = ["README.md", "docs", "systems", "examples"].into_iter().flat_map(|place| pages_in(root().join(place)));
     let text: String = pages.map(|page| fs::read_to_string(page).unwrap().replace("\\\n", " ")).collect();
     let lines = text.lines().filter_map(|line| line.trim_start_matches("$ ").strip_prefix("rumormill "));
     let words =
@@ -30,7 +39,7 @@ fn is_simulation(words: &[String]) -> bool {
 /// Whether a command injects a bug, or turns off a defence.
 fn has_bug(words: &[String]) -> bool {
     let has = |part| words.iter().any(|word| word.contains(part));
-    has("bug=") || has("write-back") || has("entropy") || has("attack=") && !has("signed=true")
+    has("bug=") || has("--bug") || has("write-back") || has("entropy") || has("attack=") && !has("signed=true")
 }
 
 fn is_bug_search(words: &[String]) -> bool {

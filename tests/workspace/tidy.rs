@@ -57,7 +57,7 @@ fn normal(path: &Path) -> PathBuf {
     normal
 }
 
-fn anchor(heading: &str) -> String {
+pub fn anchor(heading: &str) -> String {
     let kept: String = heading.chars().filter(|c| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_')).collect();
     kept.trim().to_lowercase().replace(' ', "-")
 }

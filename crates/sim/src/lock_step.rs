@@ -1,7 +1,7 @@
 //! The lock-step protocol, by which `rumormill` drives a protocol in a child process.
 //!
 //! [`serve_and_search`] is the child's side for a Rust protocol, and [`wire`] defines the lines that both sides
-//! exchange. `docs/reference/lock-step.md` specifies them for other languages.
+//! exchange. `lock_step/README.md` specifies them for other languages.
 
 #[cfg(unix)]
 mod effects;

@@ -1,5 +1,5 @@
 //! The lock-step wire format: one JSON value per line. A variant's fields may be an object or a positional array.
-#![allow(missing_docs, reason = "docs/reference/lock-step.md specifies every field")]
+#![allow(missing_docs, reason = "README.md specifies every field")]
 
 use std::borrow::Cow;
 
