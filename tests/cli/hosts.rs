@@ -25,8 +25,10 @@ fn write(folder: &Path, servers: &str, faults: &str) {
     fs::write(folder.join("t.star"), text).unwrap();
 }
 
+/// A search gets one thread, because each thread boots the hosts anew. `snapshots` tests that more give the same result.
 fn rumormill(folder: &Path, words: &str) -> CommandOutput {
-    run(folder, shlex::split(words).unwrap())
+    let threads = (words.starts_with("explore") && !words.contains("--threads")).then(|| "--threads=1".into());
+    run(folder, shlex::split(words).unwrap().into_iter().chain(threads))
 }
 
 /// Builds a C program in the folder.
