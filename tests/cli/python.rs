@@ -335,3 +335,14 @@ class Server(Host):
     fs::write(folder.path().join("p.py"), HOST).unwrap();
     run(folder.path(), ["explore", "p.py"]).expect(2).expect_stderr(&["clients need a Host", "workload"]);
 }
+
+#[test]
+fn the_next_steps_of_a_new_project_find_a_bug_and_then_pass() {
+    let folder = folder();
+    let printed = run(folder.path(), ["new", "snake", "--python", "--in", "my work"]).expect(0).out;
+    let steps: Vec<_> = printed.lines().filter_map(|line| shlex::split(line.strip_prefix("    ")?)).collect();
+    let [cd, with_bug, with_fix] = &steps[..] else { panic!("{printed}") };
+    let project = folder.path().join(&cd[1]);
+    run(&project, &with_bug[1..]).expect(1).expect_stdout(&["everyone_hears", "2 peers"]);
+    run(&project, &with_fix[1..]).expect(0).expect_stdout(&["everyone_hears"]);
+}

@@ -1,4 +1,4 @@
-//! `rumormill new NAME`: generates a project with a protocol, an experiment and a test.
+//! `rumormill new NAME`: generates a project with a test, and with a bug that an option turns on.
 
 mod name;
 mod source;
@@ -7,6 +7,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use crate::search_report::shell_word;
 use crate::{CommandResult, Context, Exit, Failure, Run, output};
 pub use source::Source;
 
@@ -96,6 +97,10 @@ const TOKIO_TEMPLATE: [(&str, &str); 7] = [
     ("tests/simulation.rs", include_str!("tokio/tests/simulation.rs")),
 ];
 
+/// In this workspace, the test of the tokio template's bug expects its failure. A user runs it to see that failure.
+const EXPECTS_FAILURE: &str = r#"#[should_panic = "value.json"]"#;
+const SHOWS_FAILURE: &str = r#"#[ignore = "finds a bug: cargo test -- --ignored"]"#;
+
 /// Creates a crate atomically, and returns its folder.
 ///
 /// # Errors
@@ -131,7 +136,7 @@ fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: 
     let staging = StagingDir(parent.join(format!(".{name}-{}", std::process::id())));
     for (path, text) in template {
         let fill = |text: &str| {
-            let text = text.replace("my_service::", "gossip::");
+            let text = text.replace("my_service::", "gossip::").replace(EXPECTS_FAILURE, SHOWS_FAILURE);
             let parts: Vec<String> = text.split("gossip::").map(|part| part.replace("gossip", name)).collect();
             parts.join(&format!("{library}::")).replace("{{dependency}}", dependency)
         };
@@ -141,27 +146,28 @@ fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: 
     Ok(folder)
 }
 
-/// Create a Rust crate or Python project with a protocol and its tests
+/// Create a project that tests a server, a tokio service, or a Rust or Python protocol
 #[derive(clap::Parser)]
 #[command(after_help = "\
+Each project has a bug to find, and its README explains the fix.
+
 Examples:
-  rumormill new gossip
-  cd gossip && cargo test
-  rumormill new gossip --python
-  rumormill new register --tokio
-  rumormill new my-db --server")]
+  rumormill new my-db --server      an unmodified server
+  rumormill new register --tokio    a tokio service
+  rumormill new gossip              a protocol in Rust
+  rumormill new gossip --python     a protocol in Python")]
 pub(crate) struct NewArgs {
     /// The project's name, which is also the protocol's and the experiment's
     name: String,
-    /// Write the protocol in Python, with nothing to compile
-    #[arg(long, conflicts_with_all = ["path", "git"])]
-    python: bool,
-    /// Write an ordinary tokio service, with a test that simulates it (Linux only)
-    #[arg(long, conflicts_with = "python")]
-    tokio: bool,
     /// Write an experiment and a client, to point at a server of your own (Linux only)
     #[arg(long, conflicts_with_all = ["python", "tokio", "path", "git"])]
     server: bool,
+    /// Write an ordinary tokio service, with a test that simulates it (Linux only)
+    #[arg(long, conflicts_with = "python")]
+    tokio: bool,
+    /// Instead of a Rust crate, write the protocol in Python, with nothing to compile
+    #[arg(long, conflicts_with_all = ["path", "git"])]
+    python: bool,
     /// The folder in which to create the project
     #[arg(long = "in", value_name = "DIR", default_value = ".")]
     parent: PathBuf,
@@ -180,22 +186,14 @@ impl Run for NewArgs {
     fn run(self, _: &Context) -> CommandResult {
         if self.server {
             let folder = instantiate(&SERVER_TEMPLATE, "", &self.name, &self.parent).map_err(Failure::input)?;
-            output::line(&format!(
-                "wrote {0}; next: cd {0} && rumormill explore {1} --fsync no",
-                folder.display(),
-                self.name
-            ));
+            print_next_steps(&folder, &SERVER_TEMPLATE, &self.name);
             return Ok(Exit::Success);
         }
         if self.python {
             let package = Source::of_this_program().ok().and_then(|source| source.python_package());
             let package = package.unwrap_or_else(|| "CHECKOUT/python".into());
             let folder = instantiate(&PYTHON_TEMPLATE, &package, &self.name, &self.parent).map_err(Failure::input)?;
-            output::line(&format!(
-                "wrote {0}; next: cd {0} && rumormill run {1} --watch --speed 1",
-                folder.display(),
-                self.name
-            ));
+            print_next_steps(&folder, &PYTHON_TEMPLATE, &self.name);
             return Ok(Exit::Success);
         }
         let source = match (self.git, &self.path) {
@@ -205,12 +203,26 @@ impl Run for NewArgs {
         };
         let create = if self.tokio { create_tokio_service } else { create_from };
         let folder = create(&source, &self.name, &self.parent).map_err(Failure::input)?;
-        output::line(&format!("wrote {0}; next: cd {0} && cargo test", folder.display()));
+        print_next_steps(&folder, if self.tokio { &TOKIO_TEMPLATE } else { &TEMPLATE }, &self.name);
         if self.path.is_none() && matches!(source, Source::Path(_)) {
             output::note("it depends on the checkout that this program was built in; to share it, use --git URL");
         }
         Ok(Exit::Success)
     }
+}
+
+/// Prints the commands of the template's README that find the bug, and that pass with its fix.
+fn print_next_steps(folder: &Path, template: &[(&str, &str)], name: &str) {
+    output::line(&format!("wrote {}, with a bug to find; next:\n", folder.display()));
+    output::line(&format!("    cd {}", shell_word(&folder.to_string_lossy())));
+    let readme = template.iter().filter(|(path, _)| *path == "README.md").flat_map(|(_, text)| text.lines());
+    for line in readme {
+        // The comments are left out, because zsh would pass them on as arguments.
+        if let Some((command, "fails" | "passes")) = line.split_once(" # ") {
+            output::line(&format!("    {}", command.trim_end().replace("gossip", name)));
+        }
+    }
+    output::line("\nThe first search finds the bug. The second has the fix, and passes. README.md explains both.");
 }
 
 fn write(path: &Path, text: &str) -> Result<(), NewError> {
@@ -255,6 +267,7 @@ mod tests {
         let (parent, source) = (tempfile::tempdir().unwrap(), Source::Path("/srv/crates/rumormill".into()));
         let folder = create_tokio_service(&source, "our-store", parent.path()).unwrap();
         let text = |file| fs::read_to_string(folder.join(file)).unwrap();
+        assert!(text("tests/simulation.rs").contains(SHOWS_FAILURE));
         assert!(text("Cargo.toml").contains("rumormill-tokio = { path = \"/srv/crates/tokio\" }"));
         assert!(
             text("tests/simulation.rs").contains("our_store::serve") && text("src/main.rs").contains("our_store::")

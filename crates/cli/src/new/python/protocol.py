@@ -21,8 +21,9 @@ class Gossip(Protocol):
             self.hear(cx, message["hops"])
 
     def on_timer(self, cx: Context, timer: Any) -> None:
-        # Messages get lost and peers restart, so every round sends the rumor again.
         cx.send_all(cx.neighbors, {"type": "rumor", "hops": (self.hops or 0) + 1})
+        if not cx.config.get("retransmit", True):
+            return  # The bug: messages get lost and peers restart, so sending the rumor once is not enough.
         cx.set_timer(0.2, "round")
 
     def hear(self, cx: Context, hops: int) -> None:

@@ -24,7 +24,7 @@ impl Wire for Rumor {
 }
 
 impl Protocol for Gossip {
-    type Config = (); //         shared by all peers
+    type Config = bool; //       shared by all peers: whether they retransmit
     type Message = Rumor; //     sent between peers
     type Timer = (); //          one kind of timer: the next round
     type Request = Never; //     no client requests
@@ -43,11 +43,13 @@ impl Protocol for Gossip {
         }
     }
 
-    /// Messages get lost and peers restart, so every round sends the rumor again.
+    /// Messages get lost and peers restart, so sending the rumor only once is a bug.
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, (): ()) {
         let rumor = Rumor { hops: self.hops.unwrap_or(0) + 1 };
         cx.send_all(cx.neighbors.iter().copied(), &rumor);
-        cx.set_timer(Duration::from_millis(200), ());
+        if *cx.config {
+            cx.set_timer(Duration::from_millis(200), ());
+        }
     }
 }
 
@@ -61,11 +63,11 @@ impl Gossip {
 }
 
 impl Launch for Gossip {
-    fn config(_parameters: &Parameters) -> Result<(), ParameterError> {
-        Ok(())
+    fn config(parameters: &Parameters) -> Result<bool, ParameterError> {
+        Ok(parameters.flag("retransmit").unwrap_or(true))
     }
 
-    fn peer(_config: &(), seat: Seat) -> Self {
+    fn peer(_config: &bool, seat: Seat) -> Self {
         Self { is_source: seat.peerid == 1, hops: None }
     }
 
@@ -82,6 +84,7 @@ impl Launch for Gossip {
 
 #[cfg(test)]
 mod tests {
+    use rumormill::core::Value;
     use rumormill::core::plan::{Nemesis, Plan};
     use rumormill::core::testing::{Effect, TestPeer};
     use rumormill::sim::Settings;
@@ -90,20 +93,34 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn properties_hold_under_a_nemesis() -> Result<(), Failure> {
+    fn search(retransmit: bool) -> Result<(), Failure> {
         // Each seed gets its own mix of crashes, partitions, pauses, and lost or late messages.
         let plan = Plan::default().with_nemesis(Nemesis::new(Duration::from_millis(500)));
-        let settings = |seed| Settings { plan: plan.clone(), ..Settings::new(seed, 5) };
+        let settings = |seed| {
+            let mut settings = Settings { plan: plan.clone(), ..Settings::new(seed, 5) };
+            settings.parameters.0.insert("retransmit".into(), Value::Flag(retransmit));
+            settings
+        };
         // `cargo test -- --nocapture` shows this summary.
         println!("{}", Search::new::<Gossip>(1..=100, settings).save_to("failures").check()?);
         Ok(())
     }
 
     #[test]
+    fn properties_hold_under_a_nemesis() -> Result<(), Failure> {
+        search(true)
+    }
+
+    #[test]
+    #[ignore = "finds a bug: cargo test -- --ignored"]
+    fn without_retransmission() -> Result<(), Failure> {
+        search(false)
+    }
+
+    #[test]
     fn peer_forwards_only_first_rumor() {
         let state = Gossip { is_source: false, hops: None };
-        let mut peer = TestPeer::new(state, (), PeerId(1), &[PeerId(2)]);
+        let mut peer = TestPeer::new(state, true, PeerId(1), &[PeerId(2)]);
         peer.message(PeerId(3), Rumor { hops: 3 });
         assert!(peer.message(PeerId(4), Rumor { hops: 9 }).is_empty());
         assert!(matches!(peer.timer(())[0], Effect::Send { to: PeerId(2), message: Rumor { hops: 4 } }));

@@ -83,7 +83,10 @@ impl Replica {
     async fn store(&self, pair: Versioned) -> io::Result<()> {
         let temporary = self.folder.join("value.new");
         fs::write(&temporary, serde_json::to_vec(&pair)?).await?;
-        File::open(&temporary).await?.sync_all().await?;
+        // Skipping this sync is a bug: a power cut can keep the rename, and lose the contents.
+        if std::env::var("FSYNC").as_deref() != Ok("no") {
+            File::open(&temporary).await?.sync_all().await?;
+        }
         fs::rename(&temporary, self.folder.join("value.json")).await?;
         File::open(&self.folder).await?.sync_all().await?;
         Ok(())

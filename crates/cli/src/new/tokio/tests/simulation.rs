@@ -26,3 +26,15 @@ fn the_register_is_linearizable() -> Result<(), Failure> {
     println!("{}", rumormill_tokio::explore(cluster)?);
     Ok(())
 }
+
+#[test]
+#[should_panic = "value.json"]
+fn without_fsync() {
+    let result = rumormill_tokio::explore(|unsynced| {
+        cluster(unsynced);
+        for replica in 1..=3 {
+            unsynced.env(replica, "FSYNC", "no");
+        }
+    });
+    result.expect("the search found a bug");
+}
