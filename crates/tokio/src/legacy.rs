@@ -52,7 +52,7 @@ pub(crate) fn warn<Pass>(_: &Pass) {
 pub(crate) fn test(setup: Setup) -> Test {
     let cluster = Cluster::of(setup);
     let is_plain = cluster.hosts.iter().all(|host| host.arguments.is_empty() && host.variables.is_empty());
-    assert!(is_plain, "Cluster::args and Cluster::env need a process for each host; call explore");
+    assert!(is_plain, "Cluster::command, Cluster::args and Cluster::env need a process for each host; call explore");
     let runs = Runs::start(setup, cluster.loop_timeout);
     let runs = runs.unwrap_or_else(|error| panic!("cannot start /proc/self/exe: {error}"));
     Test { cluster, starter: Box::new(runs), has_published: Arc::default() }

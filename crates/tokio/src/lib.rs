@@ -41,6 +41,7 @@ compile_error!(
 );
 
 mod cluster;
+mod command;
 mod effect;
 mod guest;
 mod hosted;

@@ -2,6 +2,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
+mod commands;
 mod compat;
 mod compat_isolated;
 mod determinism;
@@ -13,6 +14,7 @@ mod manual;
 mod network;
 mod properties;
 mod races;
+mod redis;
 mod supervision;
 
 use std::time::Duration;

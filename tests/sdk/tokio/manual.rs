@@ -6,6 +6,7 @@ use std::time::Duration;
 use rumormill_tokio::{Cluster, Published, explore};
 use tokio::sync::Mutex;
 
+use crate::redis::api;
 use crate::{fails, faults};
 
 mod my_service {
@@ -19,6 +20,12 @@ mod my_service {
         stop.recv().await;
         Ok(())
     }
+}
+
+/// The module `redis` runs this.
+pub fn service_with_redis(cluster: &mut Cluster) {
+    cluster.command("redis", ["redis-server", "--protected-mode", "no"]);
+    cluster.host("api", async || api::serve("0.0.0.0:80", "redis:6379").await);
 }
 
 fn node_under_shutdowns(cluster: &mut Cluster) {
