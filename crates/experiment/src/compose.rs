@@ -12,7 +12,7 @@ use starlark_syntax::lexer::{Lexer, Token};
 use crate::gallery::stem;
 use crate::program::{literal, resolved};
 use crate::write::quote;
-use crate::{Experiment, Problem, Program};
+use crate::{Experiment, Problem, Program, Values};
 
 const TEMPLATE: &str = include_str!("compose.star");
 
@@ -41,6 +41,19 @@ impl Program {
         let mut arguments = self.arguments.clone().into();
         rumormill_compose::fill_secrets(&mut arguments, &self.folder, &|name| std::env::var(name).ok())?;
         Ok(arguments)
+    }
+}
+
+impl Experiment {
+    /// Whether this is the default experiment of a Compose file, and these values give it faults but no crashes.
+    #[must_use]
+    pub fn is_compose_without_crashes(&self, chosen: &Values) -> bool {
+        let is_compose = self.path.as_ref().is_some_and(|path| is_file_name(&path.to_string_lossy()));
+        is_compose
+            && self.resolve(chosen).is_ok_and(|setup| {
+                let is_on = |name| setup.parameters.flag(name).unwrap_or(false);
+                is_on("nemesis") && !is_on("crashes") && !is_on("power_cuts")
+            })
     }
 }
 

@@ -85,3 +85,13 @@ fn a_template_that_cannot_check_is_no_pass() {
         assert!(output.out.contains(text) || output.err.contains(text), "{name}: {output:#?}");
     }
 }
+
+#[test]
+fn a_pass_without_crashes_says_so() {
+    let project = project(&[("a/main/parallel_driver_a", "sleep 0.5")]);
+    for (option, is_advised) in [("--crashes=false", true), ("--crashes", false), ("--power-cuts", false)] {
+        let output = project.run(&format!("{EXPLORE} --seeds 1..2 --no-guidance {option}")).expect(0);
+        assert_eq!(output.err.contains("no crashes were tried; add --crashes"), is_advised, "{output:#?}");
+        output.expect_stderr(&["if crashes are turned on, they spare the hosts that only run tests (a)"]);
+    }
+}

@@ -79,8 +79,9 @@ impl Deployment {
         );
         if !spared.is_empty() {
             let spared = spared.join(", ");
-            warnings
-                .push(format!("a nemesis crashes no host that only runs tests ({spared}); `expose` marks a server"));
+            warnings.push(format!(
+                "if crashes are turned on, they spare the hosts that only run tests ({spared}); `expose` marks a server"
+            ));
         }
         warnings
     }
