@@ -228,7 +228,7 @@ impl Prepared {
 
     /// Returns the experiment's mistake, if that is all that a counterexample shows.
     fn mistake_of(&self, found: &Counterexample) -> Option<Problem> {
-        if let Some(problem) = visible_breakpoint(&*self.protocol, &found.settings) {
+        if let Some(problem) = visible_breakpoint(&*self.protocol, &found.settings, &self.checked) {
             return Some(problem);
         }
         let experiment = &self.variants.of_seed(0).experiment;

@@ -12,6 +12,7 @@ use rumormill_sim::Settings;
 use rumormill_sim::search::without_faults;
 use rumormill_trace::RunFile;
 
+use super::registry::Checked;
 use super::replay::settings_of;
 use super::{Runnable, Workbench};
 
@@ -21,7 +22,8 @@ impl Workbench {
     pub fn mistake_of(&self, experiment: &Experiment, run: &RunFile) -> Option<Problem> {
         if matches!(run.outcome?, Outcome::Failed | Outcome::Violated)
             && run.plan.faults.iter().any(is_at_function)
-            && let Some(problem) = visible_breakpoint(&*self.protocol_of(experiment).ok()?, &settings_of(run, 1))
+            && let Some(problem) =
+                visible_breakpoint(&*self.protocol_of(experiment).ok()?, &settings_of(run, 1), &run.checks)
         {
             return Some(problem);
         }
@@ -71,7 +73,7 @@ fn is_at_function(timed: &Timed) -> bool {
 }
 
 /// Returns a problem if a run fails for having breakpoints, even when the faults at them do nothing.
-pub(super) fn visible_breakpoint(protocol: &dyn Runnable, settings: &Settings) -> Option<Problem> {
+pub(super) fn visible_breakpoint(protocol: &dyn Runnable, settings: &Settings, checks: &[String]) -> Option<Problem> {
     if protocol.hides_breakpoints() || !settings.plan.faults.iter().any(is_at_function) {
         return None;
     }
@@ -83,8 +85,11 @@ pub(super) fn visible_breakpoint(protocol: &dyn Runnable, settings: &Settings) -
             *strike = Strike::Slow(Duration::from_nanos(1));
         }
     }
-    let outcome_of = |variant| protocol.simulate(&settings.parameters, variant, None).ok()?.run_until(Instant::MAX);
-    (outcome_of(harmless)? == Outcome::Failed && outcome_of(without)? != Outcome::Failed).then(|| {
+    let outcome_of = |variant| {
+        let checked = Checked { names: checks, exactly_from: None };
+        protocol.simulate_checked(&settings.parameters, variant, None, checked).ok()?.run_until(Instant::MAX)
+    };
+    (outcome_of(harmless)? != Outcome::Completed && outcome_of(without)? == Outcome::Completed).then(|| {
         let message = "a program fails as soon as a function of it has a breakpoint, which this machine cannot hide";
         let remedy = "remove the faults at functions, or use a machine with protection keys (pku in /proc/cpuinfo)";
         Problem::field("experiment", message).next(remedy)
