@@ -250,7 +250,8 @@ fn run_saved(
     interrupt: &Interrupt,
 ) -> Result<(Ended, Workbench), Failure> {
     let workbench = context.workbench()?.open(file)?;
-    let mut resolved = workbench.resolve(Order { threads, ..Order::new(file) })?;
-    resolved.order.seed = resolved.experiment.seed().unwrap_or(resolved.order.seed);
+    let mut order = Order { threads, ..Order::new(file) };
+    order.seed = workbench.gallery.find(file)?.seed().unwrap_or(order.seed);
+    let resolved = workbench.resolve(order)?;
     Ok((run::execute(resolved, &workbench, interrupt)?, workbench))
 }
