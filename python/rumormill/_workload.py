@@ -1,4 +1,4 @@
-"""Answers the simulator's questions about a user's workload file (docs/reference/workloads.md), one line of JSON for each.
+"""Answers the simulator's questions about a workload file (docs/reference/workloads.md), one line of JSON for each.
 
 The simulator runs this file alone, so it imports nothing else of the package.
 """

@@ -1,4 +1,4 @@
-"""Checks of logs, watches, leases and replicas, for the `check_NAME` functions of a workload (docs/reference/checks.md).
+"""Checks of logs, watches, leases and replicas, for a workload's `check_NAME` functions (docs/reference/checks.md).
 
 Each raises an `AssertionError` that names the calls as `#ID`, and holds for any beginning of a valid history.
 The simulator brings its own copy of this module, which therefore imports nothing else of the package.

@@ -73,6 +73,7 @@ pub const CI: &[&str] = &[
     "rumormill-run",
     "rumormill-runtime-tests::net",
     "rumormill-runtime-tests::trace",
+    "rumormill-sdk-tests::services redis::",
     "rumormill-service",
     "rumormill-sim",
     "rumormill-supervisor",
@@ -104,6 +105,7 @@ pub const FULL: &[&str] = &[
     "rumormill::cli real_servers::serves_after_a_crash_and_repeats::",
     "rumormill::cli real_servers::zookeeper_",
     // Long searches, of which a shorter one is in another tier.
+    "gossip-tokio::simulation the_register_is_linearizable",
     "python test_server_bugs.py::test_a_bug_is_found_only_with_its_tactics",
     "rumormill::cli containers::examples::the_small_queue_runs_a_job_twice",
     "rumormill::cli documented::bug_searches::dht_",

@@ -1,4 +1,5 @@
-//! All inputs of a host since its boot, with which it can run again to have [a loop preempted](crate::machine::preemption).
+//! All inputs of a host since its boot, with which it can run again to have
+//! [a loop preempted](crate::machine::preemption).
 
 use rumormill_core::Wire;
 use rumormill_kernel::driver::Input;

@@ -2,7 +2,8 @@
 //!
 //! A real timer says when to look, so nothing may depend on when that is. If one lap of a loop leaves all registers and
 //! all memory as they were, the number of laps cannot matter. The thread is then stopped at the lap's least state, which
-//! is the same wherever the timer has caught it. A loop that counts its laps needs [preemption](crate::machine::preemption).
+//! is the same wherever the timer has caught it. A loop that counts its laps needs
+//! [preemption](crate::machine::preemption).
 
 use std::ops::ControlFlow;
 

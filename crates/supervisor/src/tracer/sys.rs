@@ -1,4 +1,4 @@
-//! All `unsafe` code of the supervisor: two objects for tracees, the page from which they read the clocks, and a few raw calls.
+//! All `unsafe` code of the supervisor: two objects for tracees, their page of clocks, and a few raw calls.
 #![allow(unsafe_code)]
 
 use std::fs::File;
