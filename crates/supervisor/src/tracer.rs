@@ -290,9 +290,7 @@ impl Tracees {
                     probes += 1;
                 }
                 WaitStatus::Stopped(_, Signal::SIGTRAP) if let Some(laps_left) = self.count_lap(real)? => {
-                    if laps_left == 0 {
-                        break Step::Spinning;
-                    }
+                    found = if laps_left == 0 { spin::Found::Spinning } else { spin::Found::Nothing };
                 }
                 WaitStatus::Stopped(_, Signal::SIGTRAP) if let Some(step) = self.arrive_at_switch_point(id)? => {
                     break step;
