@@ -259,10 +259,12 @@ impl fmt::Display for Peers {
         match self {
             Self::All => f.write_str("all peers"),
             Self::Numbers(numbers) => {
-                let shown: Vec<String> = numbers.iter().take(SHOWN).map(u32::to_string).collect();
+                // Two further numbers are shorter than "and 2 more".
+                let count = if numbers.len() <= SHOWN + 2 { numbers.len() } else { SHOWN };
+                let shown: Vec<String> = numbers.iter().take(count).map(u32::to_string).collect();
                 f.write_str(if numbers.len() == 1 { "peer " } else { "peers " })?;
                 f.write_str(&shown.join(", "))?;
-                match numbers.len().checked_sub(SHOWN) {
+                match numbers.len().checked_sub(count) {
                     Some(more @ 1..) => write!(f, " and {more} more"),
                     _ => Ok(()),
                 }
@@ -346,6 +348,7 @@ mod tests {
         assert_eq!(narrow.to_string(), "10 kbit/s, 2 Mbit/s upload per peer");
         let many = Fault::Crash { peers: Peers::Numbers((1..20).collect()) };
         assert_eq!(many.to_string(), "peers 1, 2, 3, 4, 5, 6, 7, 8 and 11 more crash");
+        assert_eq!(Peers::Numbers((1..=9).collect()).to_string(), "peers 1, 2, 3, 4, 5, 6, 7, 8, 9");
         assert_eq!(Fault::Conditions(Conditions::default()).to_string(), "network: good");
         let one = Fault::Crash { peers: Peers::Numbers(vec![3]) };
         assert_eq!(one.to_string(), "peer 3 crashes");
