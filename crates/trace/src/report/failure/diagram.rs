@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
 use rumormill_core::Instant;
-use rumormill_core::trace::Kind;
+use rumormill_core::trace::{Event, Kind};
 
 use super::select::{Evidence, Message};
 use super::{describe, format_time};
@@ -22,6 +22,13 @@ const BAR_HEIGHT: f64 = 19.0;
 const PEER_ROW: f64 = 30.0;
 const TICK_GAP: f64 = 80.0;
 const LABEL_MAX: f64 = 300.0;
+
+/// The label of the fault without which the run passes, and the height of its row above the peers.
+const TURNING_LABEL: &str = "turning point";
+const TURNING_ROW: f64 = 14.0;
+
+/// The distance between a label and the end of its message, if it is not centred there.
+const LABEL_OFFSET: f64 = 4.0;
 
 /// The approximate width of a character.
 const LETTER: f64 = 6.3;
@@ -44,9 +51,11 @@ impl<'a> Diagram<'a> {
         let messages = evidence.messages.values().flat_map(|it| [Some(&it.sent), it.end.as_ref()]).flatten();
         let operations = evidence.drawn_operations().flat_map(|it| [it.invoked.1, it.last_event().1]);
         let mut times: BTreeSet<Instant> = messages.map(|event| event.time).chain(operations).collect();
-        let first = *times.first()?;
+        let first_message = *times.first()?;
+        let first = evidence.turning_fault.as_ref().map_or(first_message, |fault| fault.time.min(first_message));
         let marks = evidence.steps.iter().chain(&evidence.lifecycle).chain(&evidence.focus);
         times.extend(marks.map(|event| event.time).filter(|&time| time > first));
+        times.extend(evidence.turning_fault.as_ref().map(|fault| fault.time));
         let lanes = evidence.peers.iter().copied().filter(|peer| !evidence.servers.contains_key(peer)).collect();
         let mut diagram = Self { evidence, times: bars::space(evidence, &times), bars: Vec::new(), lanes };
         diagram.bars = diagram.place_bars();
@@ -58,7 +67,8 @@ impl<'a> Diagram<'a> {
     }
 
     fn lanes_top(&self) -> f64 {
-        self.bars.iter().map(|bar| bar.y + BAR_ROW).fold(4.0, f64::max)
+        let label_row = if self.evidence.turning_fault.is_some() { TURNING_ROW } else { 0.0 };
+        self.bars.iter().map(|bar| bar.y + BAR_ROW).fold(4.0, f64::max) + label_row
     }
 
     fn y(&self, peer: u64) -> Option<f64> {
@@ -99,7 +109,8 @@ impl<'a> Diagram<'a> {
             (to_x, to_y) = (x + ((to_x - x) / 2.0).clamp(8.0, 24.0), y + (to_y - y).clamp(-PEER_ROW, PEER_ROW) / 2.0);
         }
         let event = end.as_ref().unwrap_or(sent);
-        write!(f, r#"<g class="message {}{fate}" data-event="{}">"#, self.colour(*operation), event.id.0)?;
+        let stress = if self.evidence.is_decisive(message) { " decisive" } else { "" };
+        write!(f, r#"<g class="message {}{fate}{stress}" data-event="{}">"#, self.colour(*operation), event.id.0)?;
         write!(f, "<title>{}: {}</title>", xml(&describe(event, &self.evidence.names)), xml(&sent.text))?;
         write!(f, r#"<path d="M{x:.1} {y:.1}L{to_x:.1} {to_y:.1}"/>"#)?;
         match fate {
@@ -109,29 +120,60 @@ impl<'a> Diagram<'a> {
         }
         let name = fit(&sent.name, LABEL_MAX);
         let (width, [tail, head]) = (width_of(&name), if to_y < y { [12.0, -5.0] } else { [-5.0, 12.0] });
-        let places = [(x, y + tail), (to_x, to_y + head)].map(|(x, y)| {
-            let left = (x - width / 2.0).clamp(LEFT, WIDTH - width);
+        let ends = [(x, y + tail), (to_x, to_y + head)];
+        let shifts = [-width / 2.0, LABEL_OFFSET, -width - LABEL_OFFSET];
+        let places = shifts.into_iter().flat_map(|shift| ends.map(|(x, y)| (x + shift, y))).map(|(left, y)| {
+            let left = left.clamp(LEFT, WIDTH - width);
             (left, left + width, y)
         });
         let is_free = |&(left, right, y): &(f64, f64, f64)| {
             y > self.lanes_top() + 10.0
                 && labels.iter().all(|it| right + 4.0 < it.0 || it.1 + 4.0 < left || (it.2 - y).abs() > 11.0)
         };
-        if let Some(place) = places.into_iter().find(is_free) {
+        let crossings = |&(left, right, _): &(f64, f64, f64)| {
+            self.faults().filter(|fault| (left..=right).contains(&self.x(fault.time))).count()
+        };
+        if let Some(place) = places.filter(is_free).min_by_key(crossings) {
             write!(f, r#"<text x="{:.1}" y="{:.1}">{}</text>"#, place.0, place.2, xml(&name))?;
             labels.push(place);
         }
         f.write_str("</g>")
     }
 
-    fn marks(&self, f: &mut fmt::Formatter<'_>, bottom: f64) -> fmt::Result {
+    /// Iterates over the faults that are drawn.
+    fn faults(&self) -> impl Iterator<Item = &Event> {
+        let turning = self.evidence.turning_fault.as_ref();
+        let first = self.times[0].0;
+        let faults = self.evidence.steps.iter().filter(move |step| step.kind == Kind::Fault && step.time >= first);
+        faults.filter(move |fault| turning.is_none_or(|it| it.id != fault.id)).chain(turning)
+    }
+
+    /// Draws each fault as a line across all peers, and labels the turning point.
+    fn fault_lines(&self, f: &mut fmt::Formatter<'_>, bottom: f64) -> fmt::Result {
+        let top = self.lanes_top();
+        for fault in self.faults() {
+            let x = self.x(fault.time);
+            let is_turning = self.evidence.turning_fault.as_ref().is_some_and(|it| it.id == fault.id);
+            let class = if is_turning { "fault turning-fault" } else { "fault" };
+            write!(f, r#"<g class="{class}" data-event="{}">"#, fault.id.0)?;
+            write!(f, "<title>{}</title>", xml(&describe(fault, &self.evidence.names)))?;
+            write!(f, r#"<path d="M{x:.1} {top}V{bottom}"/>"#)?;
+            if is_turning {
+                let middle = x.min(WIDTH - width_of(TURNING_LABEL) / 2.0);
+                write!(f, r#"<text x="{middle:.1}" y="{}" text-anchor="middle">{TURNING_LABEL}</text>"#, top - 4.0)?;
+            }
+            f.write_str("</g>")?;
+        }
+        Ok(())
+    }
+
+    fn marks(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let evidence = self.evidence;
-        let is_mark = |kind| kind != Kind::Delivered;
+        let is_mark = |kind| !matches!(kind, Kind::Delivered | Kind::Fault);
         let marks = evidence.steps.iter().filter(|step| is_mark(step.kind)).chain(&evidence.lifecycle);
         for event in marks.filter(|event| event.time >= self.times[0].0) {
             let (x, title) = (self.x(event.time), describe(event, &evidence.names));
             let (class, path) = match (event.kind, self.y(event.peer.0)) {
-                (Kind::Fault, _) => ("fault", format!("M{x:.1} {}V{bottom}", self.lanes_top())),
                 (Kind::Crashed, Some(y)) => ("cross", format!("M{:.1} {:.1}l10 10m0 -10l-10 10", x - 5.0, y - 5.0)),
                 (_, Some(y)) => ("tick", format!("M{x:.1} {:.1}v10", y - 5.0)),
                 (_, None) => continue,
@@ -157,10 +199,11 @@ impl Display for Diagram<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let bottom = self.lanes_top() + PEER_ROW * self.lanes.len() as f64;
         let label = "The operations and messages that led to the violation";
+        f.write_str(r#"<div class="wide">"#)?;
         write!(f, r#"<svg viewBox="0 0 {WIDTH} {}" role="img" aria-label="{label}">"#, bottom + 22.0)?;
-        for (peer, y) in self.lanes.iter().filter_map(|&peer| Some((peer, self.y(peer)?))) {
+        let lanes = || self.lanes.iter().filter_map(|&peer| Some((peer, self.y(peer)?)));
+        for (peer, y) in lanes() {
             write!(f, r#"<path class="lane" data-peer="{peer}" d="M{LEFT} {y:.1}H{RIGHT}"/>"#)?;
-            row_label(f, &self.name(peer), y + 4.0)?;
         }
         let (mut free, mut later) = (f64::MAX, String::new());
         for &(time, x) in self.times.iter().rev() {
@@ -171,19 +214,26 @@ impl Display for Diagram<'_> {
                 (free, later) = (x - TICK_GAP, time);
             }
         }
+        self.fault_lines(f, bottom)?;
         // Draw the most relevant and most recent messages first, so that their labels take priority.
         let (mut messages, mut labels) = (Vec::from_iter(self.evidence.messages.values()), Vec::new());
-        messages.sort_by_key(|it| (it.operation.is_some(), it.sent.time));
+        messages.sort_by_key(|it| (self.evidence.is_decisive(it), it.operation.is_some(), it.sent.time));
         messages.iter().rev().try_for_each(|message| self.message(f, message, &mut labels))?;
         self.operations(f)?;
-        self.marks(f, bottom)?;
-        f.write_str("</svg>")?;
+        self.marks(f)?;
+        lanes().try_for_each(|(peer, y)| row_label(f, &self.name(peer), y + 4.0))?;
+        f.write_str("</svg></div>")?;
         self.legend(f)
     }
 }
 
 fn row_label(f: &mut fmt::Formatter<'_>, text: &str, y: f64) -> fmt::Result {
-    write!(f, r#"<text x="{}" y="{y:.1}" text-anchor="end">{}</text>"#, LEFT - 4.0, xml(&fit(text, LEFT - 4.0)))
+    write!(
+        f,
+        r#"<text class="row-label" x="{}" y="{y:.1}" text-anchor="end">{}</text>"#,
+        LEFT - 4.0,
+        xml(&fit(text, LEFT - 4.0))
+    )
 }
 
 fn width_of(text: &str) -> f64 {

@@ -43,6 +43,16 @@ pub(super) fn select(story: &Explanation, run: &Run, evidence: &mut Evidence) {
     }
 }
 
+/// Finds the fault that the turning point quotes. A fault of one message is never a step, so a stored explanation
+/// has only these words for it.
+pub(super) fn turning_fault(story: &Explanation, run: &Run) -> Option<Event> {
+    let (_, quoted) = story.turning_point.first()?.split_once("without the fault at ")?;
+    run.events().flatten().filter(|event| event.kind == Kind::Fault).find(|fault| {
+        let text = story.names.in_fault(fault.text.trim_end_matches('…'));
+        quoted.starts_with(&format!("{} ({text}", format_time(fault.time)))
+    })
+}
+
 /// Renders a step's number as a link to the step.
 pub(super) fn link(index: usize) -> String {
     format!(r##"<a class="step-number" href="#step-{0}" aria-label="step {0}">{0}</a>"##, index + 1)

@@ -28,6 +28,10 @@ const EXPLAINED_MAX: usize = 5;
 pub struct Explanation {
     /// The event that exposes the violation. For a history check, this is the last completion of a cited operation.
     pub event: Option<EventId>,
+    /// The delivery that did the damage, if one is known: the last of the explanation's steps that truncated a log.
+    pub cause: Option<EventId>,
+    /// The time of the fault without which the run passes, if there is one.
+    pub turning_point: Option<Instant>,
     /// The peers involved.
     pub peers: Vec<u64>,
     /// An HTML section with no scripts and all text escaped. Elements that show an event have its id in `data-event`.
@@ -64,12 +68,26 @@ fn explain(run: &Run, violation: &Violation, is_first: bool) -> Explanation {
     let (mut evidence, story) = (Evidence::of(run, violation), is_first.then(|| run.explanation()).flatten());
     if let Some(story) = &story {
         explanation::select(story, run, &mut evidence);
+        evidence.turning_fault = explanation::turning_fault(story, run);
     }
     let until_s = witness_end(violation, &evidence).unwrap_or(violation.at_s);
     let views =
         Views::of(run.events().flatten(), &evidence.peers, until_s).with_causes(run).with_names(&evidence.names);
+    // Where a violation cites operations, the diagram stresses one of those instead.
+    if evidence.operations.is_empty() {
+        let steps = story.as_ref().map(|story| story.steps.as_slice()).unwrap_or_default();
+        for (sent, delivery) in views.truncating_messages(steps) {
+            evidence.add_decisive(sent, delivery);
+        }
+    }
     let html = section(violation, &evidence, &views, story.as_ref()).to_string();
-    Explanation { event: evidence.focus.map(|focus| focus.id), peers: evidence.peers.into_iter().collect(), html }
+    Explanation {
+        event: evidence.focus.map(|focus| focus.id),
+        cause: evidence.decisive.last().copied(),
+        turning_point: evidence.turning_fault.map(|fault| fault.time),
+        peers: evidence.peers.into_iter().collect(),
+        html,
+    }
 }
 
 /// Returns when the operations that the violation cites ended, in seconds, if it was detected later than that.
@@ -101,7 +119,9 @@ fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Opt
         if let Some(diagram) = Diagram::new(evidence) {
             let caption = "Events are in order from left to right, not to scale. A cross is a lost message or a crash, \
                            and a dashed line a fault.";
-            writeln!(f, "<figure>{diagram}<figcaption>{caption}</figcaption></figure>")?;
+            let stressed =
+                if evidence.decisive.is_empty() { "" } else { " A message with a bold name truncates a log." };
+            writeln!(f, "<figure>{diagram}<figcaption>{caption}{stressed}</figcaption></figure>")?;
         }
         story
             .iter()

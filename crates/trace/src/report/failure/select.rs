@@ -34,6 +34,10 @@ const SHORT_TRACE: u64 = 1_000_000;
 pub(super) struct Evidence {
     /// The event that exposes the violation. For a history check, this is the last completion of a cited operation.
     pub focus: Option<Event>,
+    /// The deliveries that truncated a log, in order.
+    pub decisive: Vec<EventId>,
+    /// The fault without which the run passes.
+    pub turning_fault: Option<Event>,
     pub peers: BTreeSet<u64>,
     /// The witness: the operations that the violation's text cites as `#ID`.
     pub operations: Vec<Operation>,
@@ -131,6 +135,18 @@ impl Evidence {
     /// Iterates over the operations that the violation cites, then over those that are drawn as context.
     pub fn drawn_operations(&self) -> impl Iterator<Item = &Operation> {
         self.operations.iter().chain(self.linearization.iter().flat_map(|it| &it.context))
+    }
+
+    /// Marks a message as a cause of the violation, and adds it if it is missing.
+    pub fn add_decisive(&mut self, sent: &Event, delivery: &Event) {
+        self.decisive.push(delivery.id);
+        if !self.messages.values().filter_map(|it| it.end.as_ref()).any(|end| end.id == delivery.id) {
+            self.messages.insert(sent.id, Message { sent: sent.clone(), end: Some(delivery.clone()), operation: None });
+        }
+    }
+
+    pub fn is_decisive(&self, message: &Message) -> bool {
+        message.end.as_ref().is_some_and(|end| self.decisive.contains(&end.id))
     }
 
     /// Adds the messages on an event's causal chain, and returns the chain without its send events.

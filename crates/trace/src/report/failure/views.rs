@@ -24,8 +24,8 @@ const TRUNCATIONS_MAX: usize = 2;
 /// The number of recent input events that are kept for looking up the cause of a note.
 const INPUTS_MAX: usize = 256;
 
-/// The number of colours in `failure.css`.
-const COLOURS: usize = 4;
+/// The number of colours for log entries in `failure.css`.
+const COLOURS: u32 = 7;
 
 type ByPeer<T> = BTreeMap<u64, T>;
 type Entries = BTreeMap<u64, String>;
@@ -152,7 +152,7 @@ impl Views {
     /// Renders the logs side by side, with a row for each truncation.
     pub fn logs(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (title, logs) in &self.logs {
-            let (indices, mut texts) = (shown_indices(logs), Vec::new());
+            let indices = shown_indices(logs);
             let legend = "In the whole run. Committed entries are solid, and truncated ones are struck out.";
             write!(f, r#"<h3>{} <span class="quiet">{legend}</span></h3>"#, xml(title))?;
             f.write_str(r#"<div class="wide"><table class="log-grid"><tr><th colspan="2">index</th>"#)?;
@@ -169,10 +169,9 @@ impl Views {
                         })?;
                         continue;
                     };
-                    texts.extend(Some(text).filter(|text| !texts.contains(text)));
-                    let colour = texts.iter().take_while(|known| **known != text).count() % COLOURS;
+                    let colour = colour_of(text);
                     let state = if *index <= log.committed { "committed" } else { "uncommitted" };
-                    write!(f, r#"<td class="c{colour} {state}"><span>{}</span></td>"#, xml(text))?;
+                    write!(f, r#"<td class="term-{colour} {state}"><span>{}</span></td>"#, xml(text))?;
                 }
                 for (note, removed) in &log.truncations {
                     let (event, time) = (note.cause.unwrap_or(note.id), format_time(note.time));
@@ -189,14 +188,27 @@ impl Views {
         Ok(())
     }
 
-    /// Shows the input that caused each log truncation in `steps`, or the latest truncation if `steps` has none. Both
-    /// logs and messages come from the trace, because a reduced replay may send different messages.
-    pub fn quotes(&self, f: &mut fmt::Formatter<'_>, steps: &[Step]) -> fmt::Result {
-        let step_of = |note: &Event| steps.iter().position(|step| Some(step.event) == note.cause);
-        let mut quoted: Vec<_> = self.truncations().filter(|(note, _)| step_of(note).is_some()).collect();
+    /// Returns the log truncations in `steps`, in order, or the latest truncation if `steps` has none.
+    fn quoted(&self, steps: &[Step]) -> Vec<&(Event, Entries)> {
+        let is_step = |note: &Event| steps.iter().any(|step| Some(step.event) == note.cause);
+        let mut quoted: Vec<_> = self.truncations().filter(|(note, _)| is_step(note)).collect();
         quoted.extend(self.truncations().max_by_key(|(note, _)| note.time).filter(|_| quoted.is_empty()));
         quoted.sort_by_key(|(note, _)| note.time);
-        for (note, removed) in quoted {
+        quoted
+    }
+
+    /// Returns the send and the delivery of each message that [`Views::quotes`] shows.
+    pub fn truncating_messages(&self, steps: &[Step]) -> Vec<(&Event, &Event)> {
+        let inputs = self.quoted(steps).into_iter().filter_map(|(note, _)| self.cause_of(note));
+        let deliveries = inputs.filter(|input| input.kind == Kind::Delivered);
+        deliveries.filter_map(|delivery| Some((self.cause_of(delivery)?, delivery))).collect()
+    }
+
+    /// Shows the input that caused each quoted truncation. Both logs and messages come from the trace, because a
+    /// reduced replay may send different messages.
+    pub fn quotes(&self, f: &mut fmt::Formatter<'_>, steps: &[Step]) -> fmt::Result {
+        let step_of = |note: &Event| steps.iter().position(|step| Some(step.event) == note.cause);
+        for (note, removed) in self.quoted(steps) {
             let Some(input) = self.cause_of(note) else { continue };
             let entries = match (removed.keys().next(), removed.keys().next_back()) {
                 (Some(first), Some(last)) if first < last => format!("Entries {first} to {last} are"),
@@ -232,6 +244,14 @@ impl Views {
         }
         Ok(())
     }
+}
+
+/// Picks a log entry's colour from its text alone, as `ui/src/protocol/logs.tsx` does, so that a term has one colour in
+/// every view.
+fn colour_of(text: &str) -> u32 {
+    let is_number = text.len() <= 9 && text.bytes().all(|byte| byte.is_ascii_digit());
+    let hash = || text.chars().fold(0, |sum, letter| (sum * 31 + u32::from(letter)) % 9973);
+    text.parse::<u32>().ok().filter(|_| is_number).unwrap_or_else(hash) % COLOURS
 }
 
 /// Returns the log indices to show: those nearest to a truncation, a log's end, or the first conflict between logs.
