@@ -83,7 +83,7 @@ async function explained(lab) {
     const shown = await lab.text("failure");
     return shown.includes(labels[property] ?? property) && shown.includes(text);
   });
-  await holds("the violating event is selected", async () => {
+  await holds("the event that causes the failure is selected", async () => {
     return (await lab.attribute("event", "event")) === (await lab.attribute("failure", "event"));
   });
   await holds("the failure view draws a subset of the messages", async () => {

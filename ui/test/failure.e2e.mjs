@@ -15,7 +15,7 @@ import {
   setDetails,
 } from "./runs.mjs";
 import { bin, experiments, runs, sandbox } from "./sandbox.mjs";
-import { finish, holds, id, WAIT_MS } from "./steps.mjs";
+import { boxOf, finish, holds, id, WAIT_MS } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
 /** The diagram's left gutter, right margin and axis height, in pixels. */
@@ -161,11 +161,96 @@ async function shared(lab, what) {
   );
 }
 
+/** The tour's Next button alone finds a bug, and reaches the last step. */
+async function tour(lab) {
+  await lab.click("tour-next");
+  await lab.picture("tour-search");
+  await lab.page.waitForSelector(id("failure"), { timeout: 3 * WAIT_MS });
+  for (const title of [/Read the failure/, /Inspect a peer/, /Rewind/]) {
+    await holds(`the tour reaches "${title.source}"`, () => lab.is("tour", title));
+    await lab.picture(`tour-step-${await lab.number("tour", "step")}`);
+    await lab.click("tour-next");
+  }
+  await holds("the tour ends at the faults of a peer", async () => {
+    return (await lab.is("tour", /Inject a fault/)) && lab.seen("breaking");
+  });
+  await lab.click("tour-end");
+  await lab.click("view-failure");
+}
+
+async function stressed(lab) {
+  const { page } = lab;
+  const event = await page.locator(".quote").last().getAttribute("data-event");
+  await holds("the truncating message is selected, stressed and labelled", async () => {
+    return page.isVisible(`.decisive[aria-current][data-event="${event}"] text`);
+  });
+  await holds("the diagram has the fault that the turning point names", async () => {
+    const fault = await page.textContent(".turning-fault title");
+    return (await page.textContent(".turning-point")).includes(fault);
+  });
+}
+
+/** Returns the colour of each term among these log entries. */
+async function termColors(page, selector) {
+  await page.waitForSelector(selector);
+  const read = (cells) =>
+    cells.map((cell) => [cell.textContent, getComputedStyle(cell).getPropertyValue("--color")]);
+  return new Map(await page.locator(selector).evaluateAll(read));
+}
+
+async function sameInEveryView(lab) {
+  const { page } = lab;
+  const inFailure = await termColors(page, ".log-grid :is(.committed, .uncommitted)");
+  await lab.click("view-graph");
+  await holds("a term has one colour, which is its own", async () => {
+    const inGraph = await termColors(page, ".log-entry");
+    const areDistinct = inFailure.size > 1 && new Set(inFailure.values()).size === inFailure.size;
+    return areDistinct && [...inFailure].every(([term, color]) => inGraph.get(term) === color);
+  });
+  await holds("a run with states has a States tab", () => lab.seen("view-states"));
+  await lab.click("view-spacetime");
+  await holds("space-time has the peers in the same order", async () => {
+    return (await lab.attribute("spacetime", "rows")) === "1,2,3";
+  });
+  await lab.picture("failure-spacetime");
+}
+
+async function onPhone(lab) {
+  const { page } = lab;
+  const desktop = page.viewportSize();
+  const width = 390;
+  const fits = async (selector) => {
+    const boxes = await Promise.all((await page.locator(selector).all()).map(boxOf));
+    return boxes.length > 0 && boxes.every((box) => box.x >= 0 && box.x + box.width <= width);
+  };
+  await page.setViewportSize({ width, height: 844 });
+  await lab.click("view-graph");
+  await holds("at 390 px, the graph's toolbar fits", () => fits(".graph-tools button"));
+  await lab.picture("phone-graph");
+  await lab.click("view-failure");
+  await page.waitForSelector(id("failure"));
+  await holds("at 390 px, the Failure page does not scroll sideways", () =>
+    page
+      .locator(`html, ${id("failure")}`)
+      .evaluateAll((all) => all.every((it) => it.scrollWidth <= it.clientWidth)),
+  );
+  await holds("at 390 px, the title and Help are visible", async () => {
+    const title = await boxOf(page.locator(".run-title strong"));
+    return title.width > width / 3 && fits('.run-title, .header [aria-label="Help"]');
+  });
+  await holds("at 390 px, the diagram shows the cause and the peers, legibly", async () => {
+    const label = await boxOf(page.locator(".decisive[aria-current] text"));
+    return label.height >= 10 && fits(".decisive[aria-current] text, .row-label");
+  });
+  await lab.picture("phone-failure");
+  await page.setViewportSize(desktop);
+}
+
 /** Raft's `always-truncates` bug loses a committed entry on a delayed AppendEntries. */
 async function truncation(lab) {
   const { page } = lab;
-  await lab.click("find-a-bug");
-  await page.waitForSelector(id("failure"), { timeout: 3 * WAIT_MS });
+  await tour(lab);
+  for (const part of [stressed, sameInEveryView, onPhone]) await part(lab);
   const [{ text }] = (await openRun(page)).violations;
   const [, peer, entry] = /peer (\d+) is leader .* without entry (\d+)/.exec(text);
   const event = await page.locator(".quote").last().getAttribute("data-event");
@@ -261,23 +346,26 @@ async function fallback(lab, run) {
 }
 
 async function main() {
-  await visit(async (lab) => {
-    for (const part of [truncation, election, traceback]) await part(lab);
-    await lab.load("#/");
-    await timeLimit(lab);
-    const run = await simulate(lab, "flood-faults", { anti_entropy: false }, 2);
-    const file = JSON.parse(readFileSync(join(runs, run.name, "run.json"), "utf8"));
-    const events = run.trace.filter((e) => e.kind === "violated");
-    await holds("run.json and the trace report the same violations", async () => {
-      const reported = file.violations.map((of) => `${of.property} ${of.at_s} ${of.text}`);
-      const traced = events.map((e) => `${e.name} ${e.t} ${e.text}`);
-      return reported.length > 0 && String(reported) === String(traced);
-    });
-    await fallback(lab, run);
-    await listed(lab, run, file.violations);
-    await marked(lab, run, file.violations, events);
-    await flagged(lab, run, events);
-  });
+  await visit(
+    async (lab) => {
+      for (const part of [truncation, election, traceback]) await part(lab);
+      await lab.load("#/");
+      await timeLimit(lab);
+      const run = await simulate(lab, "flood-faults", { anti_entropy: false }, 2);
+      const file = JSON.parse(readFileSync(join(runs, run.name, "run.json"), "utf8"));
+      const events = run.trace.filter((e) => e.kind === "violated");
+      await holds("run.json and the trace report the same violations", async () => {
+        const reported = file.violations.map((of) => `${of.property} ${of.at_s} ${of.text}`);
+        const traced = events.map((e) => `${e.name} ${e.t} ${e.text}`);
+        return reported.length > 0 && String(reported) === String(traced);
+      });
+      await fallback(lab, run);
+      await listed(lab, run, file.violations);
+      await marked(lab, run, file.violations, events);
+      await flagged(lab, run, events);
+    },
+    { tour: true },
+  );
 }
 
 await finish(main);

@@ -228,6 +228,8 @@ async function selection(graph, run, events) {
   await holds("searching for an unknown peer reports an error", () =>
     graph.is("graph-find-problem", /no peer 77/),
   );
+  // Only a peer that is out of sight is centred.
+  await graph.page.evaluate(() => globalThis.rumormillGraph.pan(innerWidth, 0));
   await graph.fill("graph-find", "17");
   await graph.page.keyboard.press("Enter");
   await holds("a peer is found and selected", () => graph.is("inspector-title", /^Peer 17$/));

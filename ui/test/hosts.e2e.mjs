@@ -64,6 +64,14 @@ async function state(lab) {
   await holds("after its crash, the host has no process", () =>
     lab.is("host-state", /is down.*wait innone/),
   );
+  await lab.load(`#/run/${runInAddress(lab.page)}/hosts`);
+  await holds("the power cut has a link", () =>
+    lab.is("before-crash", /db just before the power cut/),
+  );
+  await lab.click("before-crash");
+  await holds("the link shows the running host with its unsynced bytes", () =>
+    lab.is("host-state", /journal123\sB100\sB23\sB.*python3/),
+  );
 }
 
 async function longLog(lab) {

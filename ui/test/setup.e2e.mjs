@@ -1,20 +1,35 @@
 // Tests the gallery, starting explorations and sweeps, choosing runs to compare, and copying a link.
 
-import { ask, openRun } from "./runs.mjs";
-import { finish, holds, id } from "./steps.mjs";
+import { ask, openRun, post } from "./runs.mjs";
+import { addExperiment } from "./sandbox.mjs";
+import { boxOf, finish, flush, holds, id, until } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
-/** Every valid experiment has a thumbnail and a summary. */
+const FIRST = ["raft", "flood", "store-ratings", "dht", "overlay"];
+
+/** A few experiments come first. On request, every valid one has a thumbnail and a summary. */
 async function gallery(lab) {
   const { page } = lab;
   const { body } = await ask(page, "experiments");
   const valid = body.experiments.filter((e) => !e.broken);
+  await holds("the gallery begins with Raft, the originals and the user's own", async () => {
+    const cards = page.locator('.card [data-testid^="experiment-"]');
+    const shown = await cards.evaluateAll((all) => all.map((card) => card.dataset.testid));
+    const expected = [...FIRST, "mine"].map((name) => `experiment-${name}`);
+    return String(shown) === String(expected) && lab.seen("join-network");
+  });
+  await holds("the ways in lead from a server to a history", () =>
+    lab.is("ways-in", /^a server.*--server.*compose\.yaml.*history\.edn$/),
+  );
+  await lab.picture("setup-first");
+  await lab.click("more-experiments");
   for (const of of valid) {
-    await holds(`${of.name} has a thumbnail`, async () => {
-      const peers = await lab.number(`sketch-${of.name}`, "peers");
-      const links = await lab.number(`sketch-${of.name}`, "links");
-      return peers >= 2 && peers <= 12 && links >= peers - 1;
-    });
+    if (!FIRST.includes(of.name))
+      await holds(`${of.name} has a thumbnail`, async () => {
+        const peers = await lab.number(`sketch-${of.name}`, "peers");
+        const links = await lab.number(`sketch-${of.name}`, "links");
+        return peers >= 2 && peers <= 12 && links >= peers - 1;
+      });
     await holds(`${of.name} has a summary`, async () => {
       const text = await lab.page
         .locator(`${id(`experiment-${of.name}`)} .entry-about`)
@@ -110,8 +125,59 @@ async function copy(lab) {
   await holds("a toast confirms the copy", () => lab.is("toast", /copied/));
 }
 
-async function tests(lab) {
-  for (const part of [gallery, compare, jobs, copy]) await part(lab);
+async function unchecked(lab) {
+  const { job } = await post(lab.page, "explore", { experiment: "mine", seeds: [1, 2] });
+  await lab.load(`#/explore/${job}`);
+  await holds("a search that checks nothing is inconclusive, and claims no pass", async () => {
+    return (await lab.is("explore", /Inconclusive/)) && !(await lab.is("explore", /No failures/));
+  });
+  await lab.picture("setup-inconclusive");
 }
 
+async function crashed(lab) {
+  const { page } = lab;
+  const { run } = await post(page, "runs", { experiment: "mine", speed: "max" });
+  await lab.load(`#/run/${run}`);
+  await holds("the outcome says that a peer is down", () =>
+    lab.is("run-outcome", /9 of 10 peers met target "messages" \(1 is down\)/),
+  );
+  await holds(
+    "a run without states has no States tab",
+    async () => !(await lab.seen("view-states")),
+  );
+  const position = () => page.evaluate(() => String(globalThis.rumormillGraph.at(0)));
+  await until(async () => (await lab.number("graph-canvas", "edges-drawn")) > 0);
+  const before = await position();
+  await lab.fill("graph-find", "3");
+  await page.keyboard.press("Enter");
+  await holds(
+    "a run's only community is not named",
+    async () => !(await lab.is("inspector", /community/)),
+  );
+  await flush(page);
+  await holds("finding a visible peer moves nothing", async () => (await position()) === before, 0);
+  await lab.click("copy-address");
+  await holds("a toast does not cover the toolbar", async () => {
+    const toast = await boxOf(page.locator(id("toast")));
+    return toast.y + toast.height <= (await boxOf(page.locator(".graph-tools"))).y;
+  });
+  await lab.picture("setup-crashed");
+}
+
+async function tests(lab) {
+  for (const part of [gallery, compare, jobs, copy, unchecked, crashed]) await part(lab);
+}
+
+addExperiment(
+  "mine",
+  `experiment(
+    title = "Mine",
+    about = "A flood in which a peer crashes, and nothing is checked.",
+    topic = "Broadcast",
+    protocol = "flood",
+    parameters = [count("peers", 10), expression("messages", "1", variables = ["peerid"])],
+    faults = [at("500ms", crash(3)), at("600ms", wait())],
+    check = [],
+)`,
+);
 await finish(() => visit(tests, { permissions: ["clipboard-read", "clipboard-write"] }));

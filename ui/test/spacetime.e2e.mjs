@@ -18,7 +18,7 @@ import { BAD_REQUEST, visit } from "./visit.mjs";
 
 /** The diagram's margins in pixels; peer names are on the left, and times and faults at the top. */
 const [GUTTER, MARGIN, TOP, BOTTOM] = [64, 14, 38, 8];
-const [ROW_MIN, ROW_MAX] = [10, 56];
+const [ROW_MIN, ROW_MAX] = [10, 200];
 /** Maximum number of events that the page draws individually. */
 const EVENTS_MAX = 4000;
 

@@ -128,6 +128,7 @@ async function spread(lab) {
 
 async function permalink(lab, server) {
   await lab.load("#/");
+  await lab.click("more-experiments");
   await lab.click("experiment-election");
   await lab.page.selectOption(id("run-speed"), "max");
   await holds("the run completes", () => lab.is("run-outcome", /^Completed/));

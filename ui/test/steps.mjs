@@ -93,10 +93,13 @@ export class Lab {
   /** Opens the form of an experiment, from the gallery or from the side panel's menu. */
   async choose(name) {
     const card = this.page.locator(id(`configure-${name}`));
+    const more = this.page.locator(`${id("more-experiments")}[aria-expanded="false"]`);
     await card
+      .or(more)
       .or(this.page.locator(id("tab-experiments")))
       .first()
       .waitFor();
+    if (await more.isVisible()) await more.click();
     if (await card.isVisible()) return card.click();
     await this.click("tab-experiments");
     await this.page.selectOption(id("experiment"), name);

@@ -327,8 +327,8 @@ async function tour(open) {
   await lab.picture("tour-1");
   await lab.click("experiment-flood");
   await holds(
-    "running an experiment completes the first step",
-    async () => (await lab.number("tour", "step")) === 2,
+    "running an experiment skips the steps of the search",
+    async () => (await lab.number("tour", "step")) === 4,
   );
   await holds("the tour does not cover the right panel", async () =>
     page.evaluate(() => {
@@ -339,16 +339,16 @@ async function tour(open) {
   await lab.picture("tour-2");
   await setDetails(page, { peer: "3" });
   await holds(
-    "selecting a peer completes the second step",
-    async () => (await lab.number("tour", "step")) === 3,
+    "selecting a peer completes its step",
+    async () => (await lab.number("tour", "step")) === 5,
   );
   await page.selectOption(id("run-speed"), "max");
   await holds("the run completes", completed(lab));
   await lab.picture("tour-3");
   await dragTo(page, 0.5);
   await holds(
-    "seeking back completes the third step",
-    async () => (await lab.number("tour", "step")) === 4,
+    "seeking back completes its step",
+    async () => (await lab.number("tour", "step")) === 6,
   );
   await lab.picture("tour-4");
   await lab.click("tour-end");
@@ -377,7 +377,7 @@ async function tour(open) {
   await visitor.run();
   await holds(
     "the tour continues with any experiment",
-    async () => (await visitor.number("tour", "step")) === 2,
+    async () => (await visitor.number("tour", "step")) === 4,
   );
   await visitor.picture("tour-own");
 }

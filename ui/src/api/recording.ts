@@ -25,6 +25,10 @@ export interface Timeline {
   recorded: boolean;
   /** Total number of recorded events. */
   total: number;
+  /** Whether any peer has entered a state of a statechart. */
+  has_states: boolean;
+  /** Number of peers that are down at the end of the run, or null until then. */
+  down: number | null;
   /** Column width, in seconds of run time. */
   dt: number;
   /** Message counts per column. */
@@ -111,6 +115,10 @@ export interface Explanation {
   event: string | null;
   peers: number[];
   html: string;
+  /** The delivery that did the damage, if one is known. */
+  cause: string | null;
+  /** The time of the fault without which the run passes. */
+  turning_point_s: number | null;
 }
 
 /** Delivery statistics for the messages from one peer to another. */

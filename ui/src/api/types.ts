@@ -24,6 +24,8 @@ export interface Experiment {
   about: string;
   /** The gallery heading under which the experiment is listed. */
   topic?: string;
+  /** Whether the experiment is part of the binary, and not a file. */
+  embedded?: boolean;
   protocol: string;
   modes: Mode[];
   parameters: Param[];

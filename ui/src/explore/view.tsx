@@ -68,7 +68,12 @@ export function ExploreView({ job }: { job: string }) {
       );
     });
   return (
-    <div class="page-view" data-testid="explore" data-state={value.state} data-done={value.done}>
+    <div
+      class={isInconclusive(value) ? "page-view inconclusive" : "page-view"}
+      data-testid="explore"
+      data-state={value.state}
+      data-done={value.done}
+    >
       <h1>
         {value.experiment}: seeds {exact(value.seeds[0])} to {exact(value.seeds[1])}
       </h1>
@@ -101,6 +106,7 @@ export function ExploreView({ job }: { job: string }) {
 
 function Progress({ of, stop }: { of: Exploration; stop: () => void }) {
   const many = of.seeds[1] - of.seeds[0] + 1;
+  const ending = of.state === "stopped" && of.done < many ? "Stopped." : "Finished.";
   const share = many > 0 ? of.done / many : 1;
   return (
     <div class="job-progress">
@@ -122,7 +128,7 @@ function Progress({ of, stop }: { of: Exploration; stop: () => void }) {
           Stop
         </button>
       ) : (
-        <span class="quiet">{of.state === "stopped" ? "Stopped manually." : "Finished."}</span>
+        <span class="quiet">{ending}</span>
       )}
     </div>
   );
@@ -143,8 +149,12 @@ function OutcomeLegend({ of }: { of: Exploration }) {
   );
 }
 
+const isInconclusive = (of: Exploration) => Boolean(of.error) && of.failing.length === 0;
+
 function Verdict({ of }: { of: Exploration }) {
   const [first] = of.failing;
+  // The notice above says why this search is no pass.
+  if (isInconclusive(of)) return null;
   if (first === undefined)
     return (
       <p>{of.state === "running" ? "No failures so far." : "No failures in the seeds that ran."}</p>

@@ -2,10 +2,12 @@
 
 import { useEffect, useRef } from "preact/hooks";
 import { recording } from "../api/recording";
+import { BeforeCrashes } from "../hosts/before-crashes";
 import type { RunModel } from "../model/run";
 import { usePolled } from "../state/polled";
 import { route, updateRoute } from "../state/route";
 import { propertyLabel } from "../text/property-label";
+import { followDiagrams } from "./scroll";
 import "../../../crates/trace/src/report/failure.css";
 import "./view.css";
 import "../../../crates/trace/src/report/witness.css";
@@ -21,11 +23,15 @@ export function FailureView({ model }: { model: RunModel }) {
     (explained) => explained.length > 0 || model.present.state === "ended",
   );
   const first = value?.[0];
+  const stressed = first?.cause ?? first?.event;
   useEffect(() => {
     const at = route.peek();
-    if (first?.event && at.at === "run" && at.event === null) updateRoute({ event: first.event });
-  }, [first?.event]);
+    if (stressed && at.at === "run" && at.event === null) updateRoute({ event: stressed });
+  }, [stressed]);
   const sections = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    if (sections.current) followDiagrams(sections.current);
+  }, [value]);
   const selected = route.value.at === "run" ? route.value.event : null;
   useEffect(() => {
     for (const mark of sections.current?.querySelectorAll("[data-event]") ?? [])
@@ -48,7 +54,7 @@ export function FailureView({ model }: { model: RunModel }) {
     if (event) updateRoute({ event });
   };
   return (
-    <div class="page-view failure-view" data-testid="failure" data-event={first.event}>
+    <div class="page-view failure-view" data-testid="failure" data-event={stressed}>
       <a
         class="plain failure-download"
         href={recording.reportUrl(id)}
@@ -57,6 +63,7 @@ export function FailureView({ model }: { model: RunModel }) {
       >
         Download report
       </a>
+      <BeforeCrashes model={model} prefers={(crash) => crash.t === first.turning_point_s} />
       {/* biome-ignore lint/a11y: the keyboard reaches the same events through the steps' links and the space-time view */}
       <div
         ref={sections}

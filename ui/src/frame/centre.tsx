@@ -15,6 +15,7 @@ import { SpacetimeView } from "../spacetime/view";
 import { labError } from "../state/gallery";
 import { openModel, runError, watchRun } from "../state/open-run";
 import { route, updateRoute, VIEWS, type View } from "../state/route";
+import { timeline } from "../state/timeline";
 import { isOffered } from "../state/views";
 import { StatesView } from "../states/view";
 import { SweepView } from "../sweep/view";
@@ -137,7 +138,7 @@ function Outcome({ of }: { of: RunModel }) {
       data-outcome={of.present.outcome ?? ""}
       role="status"
     >
-      {outcomeSentence(of.present)}
+      {outcomeSentence(of.present, timeline.value?.down ?? 0)}
     </p>
   );
 }

@@ -19,9 +19,9 @@ export function Header() {
   const of = openModel.value;
   return (
     <header class="header">
-      <a class="brand" href="#/">
+      <a class="brand" href="#/" aria-label="Rumormill">
         <img src={mark} alt="" width="22" height="22" />
-        Rumormill
+        <span>Rumormill</span>
       </a>
       {of && <Title of={of} />}
       {!of && labError.value && (

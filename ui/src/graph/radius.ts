@@ -22,3 +22,6 @@ const FEW = 12;
 export function captioned(discs: number, width: number): boolean {
   return discs <= CAPTIONS_MAX && width >= CAPTIONS_WIDTH_MIN + (discs > FEW ? 100 : 0);
 }
+
+/** Minimum radius in pixels for a number to fit inside a disc. */
+export const NUMBER_RADIUS = 9;

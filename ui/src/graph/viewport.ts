@@ -5,7 +5,7 @@ import { captionOf } from "../model/caption";
 import type { RunModel } from "../model/run";
 import { type Camera, fitAll, type Size, toScreen, toWorld, zoomAt } from "./camera";
 import { inPolygon } from "./lasso";
-import { CELL_SHARE, captioned, RADIUS_MAX, radiusFor } from "./radius";
+import { CELL_SHARE, captioned, NUMBER_RADIUS, RADIUS_MAX, radiusFor } from "./radius";
 import { nearest, SpatialIndex } from "./spatial-index";
 import type { LinkSummary, Placed, Report, Style, ToWorker, Unit } from "./worker-messages";
 
@@ -158,7 +158,8 @@ export class Viewport {
     if (this.model.aggregated) return { x: 40, y: 84 };
     // Gauge bars replace the captions, so the margin needs to fit only the bars.
     if (this.bars > 0) return { x: this.bars + 24, y: this.bars + 44 };
-    if (this.size.width < TILE_PX || this.plain) return { x: 26, y: 30 };
+    if (this.plain) return { x: 26, y: 30 };
+    if (this.size.width < TILE_PX) return { x: 26, y: 40 };
     if (!captioned(units.length, this.size.width)) return { x: 36, y: 58 };
     let longest = groups.reduce((most, card) => Math.max(most, card.name.length + 6), 8);
     for (const unit of units)
@@ -182,15 +183,23 @@ export class Viewport {
     this.pan(this.size.width / 2 - at[0], this.size.height / 2 - at[1]);
   }
 
-  /** Centres on a peer and zooms in far enough to distinguish it. */
+  /** Centres on a peer and zooms in far enough to distinguish it, unless it is plain to see already. */
   goTo(peer: number): void {
     const at = this.indexOf(peer);
     // If the peer's group is still being expanded, centre on the peer once its position arrives.
     this.awaited = at < 0 ? peer : null;
-    if (at < 0) return;
+    if (at < 0 || this.isPlainToSee(at)) return;
     const [x, y] = [this.placed.coords[2 * at] ?? 0, this.placed.coords[2 * at + 1] ?? 0];
     const close = 40 / Math.max(1e-9, this.placed.inner ?? this.placed.gap);
     this.go({ x, y, scale: Math.max(this.camera.scale, Math.min(close, this.fitScale * 40)) });
+  }
+
+  /** Whether a peer's disc is wholly on the screen, and large enough to show its number. */
+  private isPlainToSee(index: number): boolean {
+    const [x, y] = this.at(index);
+    const radius = this.radius(index);
+    const toEdge = Math.min(x, y, this.size.width - x, this.size.height - y);
+    return !this.model.aggregated && radius >= NUMBER_RADIUS && toEdge >= radius;
   }
 
   private go(camera: Camera): void {

@@ -5,6 +5,7 @@ import { hasHosts } from "../model/hosts";
 import type { RunModel } from "../model/run";
 import { watchRun } from "../state/open-run";
 import { selectedPeer, updateRoute } from "../state/route";
+import { BeforeCrashes } from "./before-crashes";
 import { HostLog } from "./log";
 import { HostTables } from "./tables";
 import "./hosts.css";
@@ -45,6 +46,7 @@ export function HostsView({ model }: { model: RunModel }) {
         />
       </search>
       <HostLog key={`log ${key}`} model={model} peer={peer} filter={filter} />
+      <BeforeCrashes model={model} prefers={(crash) => crash.peer === peer} />
       <HostTables key={`tables ${key}`} model={model} peer={peer} />
     </div>
   );

@@ -155,7 +155,9 @@ function Fields({ line, model }: { line: LogLine; model: RunModel }) {
         </Fact>
       )}
       {line.bytes > 0 && <Fact name="size">{plural(line.bytes, "byte")}</Fact>}
-      {line.community && <Fact name="community">{line.community}</Fact>}
+      {model.communities.length > 1 && line.community && (
+        <Fact name="community">{line.community}</Fact>
+      )}
       {line.text && <Fact name="text">{textOf(line)}</Fact>}
     </dl>
   );

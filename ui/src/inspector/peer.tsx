@@ -62,7 +62,7 @@ export function PeerPanel({ model, id }: { model: RunModel; id: number }) {
         </p>
       )}
       <PeerFaultControls peers={[id]} model={model} />
-      {communities.length > 0 && (
+      {model.communities.length > 1 && communities.length > 0 && (
         <dl class="facts">
           <dt>{communities.length === 1 ? "community" : "communities"}</dt>
           <dd>{communities.join(", ")}</dd>

@@ -1,11 +1,9 @@
 // Shows the peers' logs side by side. Equal entries share a colour, and committed entries are solid.
 
-import { kindColor } from "../graph/colors";
 import { isDown, roleLabel } from "../model/caption";
 import { byTitle, type Log } from "../model/published";
 import type { RunModel } from "../model/run";
 import { watchRun } from "../state/open-run";
-import { theme } from "../state/preferences";
 import { type Column, columnsOf, lastIndex } from "./columns";
 import { PeerCell } from "./tables";
 
@@ -19,10 +17,19 @@ export function Logs({ model }: { model: RunModel }) {
 const range = ({ first, last }: Pick<Column, "first" | "last">) =>
   first === last ? String(first) : `${first}–${last}`;
 
-/** Picks an entry's colour so that consecutive numbers, such as terms, look different. */
-function colorOf(text: string): string {
-  const hash = [...text].reduce((sum, letter) => (sum * 31 + letter.charCodeAt(0)) % 9973, 0);
-  return kindColor((/^\d{1,9}$/.test(text) ? Number(text) : hash) % 7, theme.value === "dark");
+/** The number of colours for log entries in failure.css. */
+const COLORS = 7;
+
+/**
+ * Picks an entry's colour so that consecutive numbers, such as terms, look different. `colour_of` in
+ * crates/trace/src/report/failure/views.rs picks the same for the Failure view.
+ */
+function colorClass(text: string): string {
+  const hash = [...text].reduce(
+    (sum, letter) => (sum * 31 + (letter.codePointAt(0) ?? 0)) % 9973,
+    0,
+  );
+  return `term-${(/^\d{1,9}$/.test(text) ? Number(text) : hash) % COLORS}`;
 }
 
 interface Props {
@@ -90,8 +97,7 @@ function Entry({ column, text, log }: { column: Column; text: string | undefined
   const state = column.last <= log.committed ? "committed" : "uncommitted";
   return (
     <td
-      class={`log-entry ${state} ${column.diverges ? "diverges" : ""}`}
-      style={{ "--color": colorOf(text) }}
+      class={`log-entry ${colorClass(text)} ${state} ${column.diverges ? "diverges" : ""}`}
       title={`${range(column)}: ${text}, ${state}`}
       data-first={column.first}
       data-last={column.last}

@@ -14,7 +14,7 @@ export const MARGIN_PX = 14;
 
 /** Minimum and maximum row height. If the rows do not fit at the minimum, the diagram scrolls. */
 export const ROW_PX_MIN = 10;
-export const ROW_PX_MAX = 56;
+export const ROW_PX_MAX = 200;
 /** The shortest range that can be displayed. */
 export const SPAN_S_MIN = 2e-7;
 

@@ -204,10 +204,18 @@ export class Viewport {
     drawGrid(g, frame, options);
     drawLanes(g, frame, scene, options);
     drawDensity(g, frame, scene, options);
-    const arrowsBegan = performance.now();
-    const arrows = drawArrows(g, frame, scene, options, this.moving ? this.arrowsMax : ARROWS_MAX);
-    this.adaptArrowLimit(performance.now() - arrowsBegan, arrows.drawn);
-    drawMarks(g, frame, scene, options);
+    const arrows = drawMarks(g, frame, scene, options, () => {
+      const arrowsBegan = performance.now();
+      const counts = drawArrows(
+        g,
+        frame,
+        scene,
+        options,
+        this.moving ? this.arrowsMax : ARROWS_MAX,
+      );
+      this.adaptArrowLimit(performance.now() - arrowsBegan, counts.drawn);
+      return counts;
+    });
     drawAxis(g, frame, options);
     drawFlags(g, frame, options);
     drawNames(g, frame, scene, options);

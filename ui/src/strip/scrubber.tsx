@@ -13,6 +13,8 @@ import { groupMarks, type MarkGroup, markSentence, moreMarks } from "./marks";
 
 const DONE_HEIGHT = 16;
 const SENT_HEIGHT = 20;
+/** The width that the label of a tick needs. */
+const TICK_LABEL_PX = 48;
 
 export function Scrubber({ of }: { of: RunModel }) {
   watchRun();
@@ -130,6 +132,8 @@ function Lanes({ data, of, end }: { data: Timeline; of: RunModel; end: number })
 }
 
 function Marks({ groups }: { groups: MarkGroup[] }) {
+  // The names of hosts can arrive after the timeline.
+  watchRun();
   return (
     <div class="marks">
       {groups.map((group) => {
@@ -182,13 +186,16 @@ function HoverTip({ data, t, end }: { data: Timeline; t: number; end: number }) 
 }
 
 function Axis({ end, wide }: { end: number; wide: number }) {
+  const fits = (t: number) => (1 - t / end) * wide >= TICK_LABEL_PX;
   return (
     <div class="axis number" aria-hidden="true">
-      {ticks(end, wide).map((t) => (
-        <span key={t} style={{ left: `${(t / end) * 100}%` }}>
-          {span(t)}
-        </span>
-      ))}
+      {ticks(end, wide)
+        .filter(fits)
+        .map((t) => (
+          <span key={t} style={{ left: `${(t / end) * 100}%` }}>
+            {span(t)}
+          </span>
+        ))}
     </div>
   );
 }

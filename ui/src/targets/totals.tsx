@@ -1,5 +1,6 @@
 // Totals per target: the number of peers that have met it, and their combined progress.
 
+import { Status } from "../model/peers";
 import type { RunModel } from "../model/run";
 import { watchRun } from "../state/open-run";
 import { exact, percent } from "../text/format";
@@ -32,12 +33,13 @@ interface Sum {
 
 function Total({ name, model, sum }: { name: string; model: RunModel; sum: Sum | undefined }) {
   const { met, peers } = model.run.targets[name] ?? { met: 0, peers: 0 };
+  const down = model.peers.statusCount[Status.Crashed] ?? 0;
   const share = sum && sum.goal > 0 ? sum.current / sum.goal : met / Math.max(1, peers);
   return (
     <li class="total" data-testid={`target-row-${name}`} data-met={met} data-peers={peers}>
       <div class="total-words">
         <strong>{name}</strong>
-        <span class="number">{metText({ met, peers })}</span>
+        <span class="number">{metText({ met, peers }, down)}</span>
         {sum && sum.goal > 0 && (
           <span class="number quiet">
             {exact(sum.current)} of {exact(sum.goal)}

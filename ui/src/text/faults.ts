@@ -56,8 +56,10 @@ export function describePeers(peers: Peers): string {
   if (peers === "all") return "all peers";
   if ("numbers" in peers) {
     const { numbers } = peers;
-    const more = numbers.length - SHOWN;
-    const named = numbers.slice(0, SHOWN).join(", ");
+    // Two further numbers are shorter than "and 2 more".
+    const count = numbers.length <= SHOWN + 2 ? numbers.length : SHOWN;
+    const more = numbers.length - count;
+    const named = numbers.slice(0, count).join(", ");
     return `${numbers.length === 1 ? "peer" : "peers"} ${named}${more > 0 ? ` and ${more} more` : ""}`;
   }
   if ("share" in peers)

@@ -2,11 +2,17 @@
 
 import type { FieldError, Run, TargetCount } from "../api/types";
 import { isNetwork } from "../systems/chart-network/status";
-import { outOf, plural, quoted, span } from "./format";
+import { exact, outOf, plural, quoted, span } from "./format";
 import { propertyLabel } from "./property-label";
 
+/** Explains a shortfall: a peer that is down does not count, even if it had met the target. */
+function downRemark({ met, peers }: TargetCount, down: number): string {
+  if (met === peers || down === 0) return "";
+  return ` (${exact(down)} ${down === 1 ? "is" : "are"} down)`;
+}
+
 /** Describes the target met by the smallest share of peers: `3 of 10 peers met target "x"`. */
-export function targetsSentence(run: Pick<Run, "targets" | "peers">): string {
+export function targetsSentence(run: Pick<Run, "targets" | "peers">, down = 0): string {
   const entries = Object.entries(run.targets).filter(([, { peers }]) => peers > 0);
   const least = entries.reduce<[string, { met: number; peers: number }] | undefined>(
     (worst, entry) =>
@@ -15,12 +21,12 @@ export function targetsSentence(run: Pick<Run, "targets" | "peers">): string {
   );
   if (!least) return `${plural(run.peers, "peer")}, no target`;
   const [name, { met, peers }] = least;
-  return `${outOf(met, peers, "peer")} met target ${quoted(name)}`;
+  return `${outOf(met, peers, "peer")} met target ${quoted(name)}${downRemark({ met, peers }, down)}`;
 }
 
 /** Returns the text beside a target's name: "3 of 10 peers met it". */
-export function metText({ met, peers }: TargetCount): string {
-  return `${outOf(met, peers, "peer")} met it`;
+export function metText({ met, peers }: TargetCount, down: number): string {
+  return `${outOf(met, peers, "peer")} met it${downRemark({ met, peers }, down)}`;
 }
 
 export function noPeerSentence(wanted: string | number, peers: number): string {
@@ -41,9 +47,9 @@ export function describeViolation(property: string): string {
 }
 
 /** Describes how a run ended, with advice if it hit the time limit. */
-export function outcomeSentence(run: Run): string {
+export function outcomeSentence(run: Run, down = 0): string {
   const after = `after ${span(run.virtual_seconds)}`;
-  const targets = targetsSentence(run);
+  const targets = targetsSentence(run, down);
   // The error may be a sentence with its own full stop.
   const error = run.error?.trim().replace(/(?<!\.)\.$/, "");
   switch (run.outcome) {

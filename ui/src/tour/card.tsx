@@ -1,29 +1,34 @@
 // The tour's card, placed beside the element that it describes. It does not take focus or block input.
 
 import { useEffect, useState } from "preact/hooks";
+import { narrow } from "../state/preferences";
 import { endTour, nextStep, tourStep } from "./state";
-import { STEPS, type Step } from "./steps";
+import { type Step, steps } from "./steps";
 
 const WIDE = 280;
 const GAP = 14;
 /** Height of the graph's toolbar. */
 const TOOLS = 46;
+/** Height of the timeline. */
+const STRIP = 96;
 /** How often the card is repositioned, because the layout changes during the tour. */
 const POLL_INTERVAL_MS = 250;
 
 interface Place {
-  ring: { left: number; top: number; width: number; height: number };
+  ring: { left: number; top: number; width: number; height: number } | null;
   card: { left: number; top: number | null; bottom: number | null };
 }
 
-/** Positions the highlight and card for a tour step. Returns null if its element is hidden. */
-function placeOf(step: Step): Place | null {
+/** Positions the highlight and card for a tour step. Without room or an element, the card is in a corner. */
+function placeOf(step: Step): Place {
+  const corner = { left: innerWidth - WIDE - GAP, top: null, bottom: STRIP + GAP };
   const target = step.at
     .map((selector) => document.querySelector(selector))
     .find((found) => found !== null && found.getClientRects().length > 0);
-  if (!target) return null;
+  if (!target) return { ring: null, card: corner };
   const box = target.getBoundingClientRect();
   const ring = { left: box.left, top: box.top, width: box.width, height: box.height };
+  if (narrow.peek()) return { ring, card: corner };
   const within = (left: number) => Math.max(8, Math.min(innerWidth - WIDE - 8, left));
   if (step.side === "above") {
     const left = within(box.left + box.width / 2 - WIDE / 2);
@@ -46,7 +51,7 @@ function placeOf(step: Step): Place | null {
 
 export function Tour() {
   const at = tourStep.value;
-  const step = at === null ? undefined : STEPS[at];
+  const step = at === null ? undefined : steps.value[at];
   const [place, setPlace] = useState<Place | null>(null);
   useEffect(() => {
     if (!step) return;
@@ -67,15 +72,17 @@ export function Tour() {
   const px = (value: number | null) => (value === null ? "auto" : `${value}px`);
   return (
     <>
-      <i
-        class="tour-ring"
-        style={{
-          left: px(ring.left - 5),
-          top: px(ring.top - 5),
-          width: px(ring.width + 10),
-          height: px(ring.height + 10),
-        }}
-      />
+      {ring && (
+        <i
+          class="tour-ring"
+          style={{
+            left: px(ring.left - 5),
+            top: px(ring.top - 5),
+            width: px(ring.width + 10),
+            height: px(ring.height + 10),
+          }}
+        />
+      )}
       <section
         class="tour"
         aria-label="Tour"
@@ -85,15 +92,15 @@ export function Tour() {
         style={{ left: px(card.left), top: px(card.top), bottom: px(card.bottom) }}
       >
         <p class="quiet number">
-          {at + 1} of {STEPS.length}
+          {at + 1} of {steps.value.length}
         </p>
         <h2>{step.title}</h2>
         <p>{step.text}</p>
         <div class="tour-buttons">
           <button type="button" class="plain" data-testid="tour-end" onClick={endTour}>
-            {at + 1 < STEPS.length ? "Skip the tour" : "Close"}
+            {at + 1 < steps.value.length ? "Skip the tour" : "Close"}
           </button>
-          {at + 1 < STEPS.length && (
+          {at + 1 < steps.value.length && !step.waits && (
             <button type="button" class="act" data-testid="tour-next" onClick={nextStep}>
               Next
             </button>

@@ -6,7 +6,7 @@
 import { effect, signal } from "@preact/signals";
 import { loadPreference, savePreference } from "../state/preferences";
 import { route } from "../state/route";
-import { STEPS } from "./steps";
+import { steps } from "./steps";
 
 const KEY = "rumormill-tour";
 
@@ -26,7 +26,8 @@ export function endTour(): void {
 export function nextStep(): void {
   const at = tourStep.peek();
   if (at === null) return;
-  if (at + 1 >= STEPS.length) endTour();
+  const perform = steps.peek()[at]?.perform;
+  if (perform) perform();
   else tourStep.value = at + 1;
 }
 
@@ -38,7 +39,12 @@ export function followTour(): void {
   if (!off && isOnGallery && loadPreference(KEY) === null) tourStep.value = 0;
   effect(() => {
     const at = tourStep.value;
-    // The last step stays open until the user closes it.
-    if (at !== null && at + 1 < STEPS.length && STEPS[at]?.done()) tourStep.value = at + 1;
+    if (at === null) return;
+    const isLast = at + 1 === steps.value.length;
+    // Only the first step makes sense in the gallery.
+    const hasLeftRun = at > 0 && route.value.at === "bench";
+    if (hasLeftRun && isLast) endTour();
+    else if (hasLeftRun) tourStep.value = 0;
+    else if (steps.value[at]?.done()) tourStep.value = at + 1;
   });
 }

@@ -1,10 +1,12 @@
-// The tour's four steps: start a run, inspect it, rewind it and break it.
+// The tour's steps: find a bug, read its failure, then inspect, rewind and break the run.
 
-import type { RunModel } from "../model/run";
+import { computed } from "@preact/signals";
+import { canFindBug, findBug } from "../setup/find-bug";
 import { inPast } from "../state/cursor";
-import { branchOpen, planFaults } from "../state/faults";
+import { experiments } from "../state/gallery";
 import { openModel } from "../state/open-run";
-import { route } from "../state/route";
+import { route, updateRoute } from "../state/route";
+import { startWithDefaults } from "../state/run-form";
 
 export interface Step {
   title: string;
@@ -15,26 +17,68 @@ export interface Step {
   side: "right" | "left" | "above" | "inside";
   /** Whether the step is complete. Called inside an effect. */
   done: () => boolean;
+  /** Completes the step for a user who presses Next. Without it, Next skips the step. */
+  perform?: () => void;
+  /** Whether the step ends by itself, and so has no Next. */
+  waits?: boolean;
 }
 
 const peerSelected = () => route.value.at === "run" && route.value.peer !== null;
-const byHand = (of: RunModel | null) => of !== null && (of.run.by_hand ?? 0) > 0;
-const isBranch = (of: RunModel | null) => of?.run.parent != null;
+const isRunOpen = () => route.value.at === "run" && openModel.value !== null;
 
-export const STEPS: readonly Step[] = [
+function showsOtherThanFailure(): boolean {
+  const at = route.value;
+  return at.at === "run" && !at.automatic && at.view !== "failure";
+}
+
+const FIND_A_BUG: readonly Step[] = [
   {
     title: "Find a bug",
-    text: "Rumormill finds bugs by running a protocol with many seeds, each with different faults. To search an experiment, choose Configure, then Explore seeds. To watch one run, click it.",
-    at: ['.card:has([data-testid="experiment-flood"])', ".landing"],
+    text: "Rumormill finds bugs by trying many seeds, each with different faults. Press Next to search Raft.",
+    at: ['[data-testid="find-a-bug"]'],
     side: "right",
-    done: () => openModel.value !== null,
+    done: () => route.value.at === "explore" || isRunOpen(),
+    perform: () => void findBug(),
   },
+  {
+    title: "Watch the search",
+    text: "Each mark is one seed. Rumormill shrinks the first run that fails to the faults that it needs. The tour continues when a run opens.",
+    at: [':has(> [data-testid="wall"])'],
+    side: "left",
+    done: isRunOpen,
+    waits: true,
+  },
+  {
+    title: "Read the failure",
+    text: "The heading names the property that broke, and the diagram shows the messages that led there. Click a message to inspect it.",
+    at: [".failure figure"],
+    side: "left",
+    done: showsOtherThanFailure,
+    perform: () => updateRoute({ view: "graph" }),
+  },
+];
+
+/** The first step in a lab without Raft, such as that of a user's own crate. */
+const START_A_RUN: Step = {
+  title: "Run an experiment",
+  text: "Click an experiment to watch one run. To search it for bugs, choose Configure, then Explore seeds.",
+  at: ['.card:has([data-testid^="experiment-"])'],
+  side: "right",
+  done: isRunOpen,
+  perform: () => {
+    const first = experiments.peek()?.find((of) => !of.broken);
+    if (first) void startWithDefaults(first);
+  },
+};
+
+const IN_A_RUN: readonly Step[] = [
   {
     title: "Inspect a peer",
     text: "In the Graph view, each disc is a peer, and its ring shows progress toward its targets. Click one to see its targets, state and messages on the right.",
     at: [".pictures", '[data-testid="graph-canvas"]', ".panel.left"],
     side: "inside",
     done: peerSelected,
+    perform: () => updateRoute({ peer: 1 }),
   },
   {
     title: "Rewind the run",
@@ -48,10 +92,13 @@ export const STEPS: readonly Step[] = [
     text: "Kill the peer, pause it, or cut a link. In a live run the fault applies immediately. At an earlier time it starts a branch, which you can compare with the original.",
     at: ['[data-testid="breaking"]', ".panel.right"],
     side: "left",
-    done: () =>
-      branchOpen.value ||
-      byHand(openModel.value) ||
-      isBranch(openModel.value) ||
-      (openModel.value !== null && planFaults(openModel.value.run).length > 0),
+    // The last step stays open until the user closes it.
+    done: () => false,
   },
 ];
+
+/** The steps. There are none until the lab has listed an experiment that can run. */
+export const steps = computed<readonly Step[]>(() => {
+  if (!experiments.value?.some((of) => !of.broken)) return [];
+  return canFindBug.value ? [...FIND_A_BUG, ...IN_A_RUN] : [START_A_RUN, ...IN_A_RUN];
+});

@@ -27,8 +27,15 @@ pub(super) async fn failure(State(lab): State<Arc<Lab>>, Path(id): Path<String>)
     .await?
 }
 
-fn to_json(property: Option<&str>, Explanation { event, peers, html, .. }: &Explanation) -> Value {
-    json!({ "property": property, "event": event.map(|event| event.0.to_string()), "peers": peers, "html": html })
+fn to_json(property: Option<&str>, explanation: &Explanation) -> Value {
+    json!({
+        "property": property,
+        "event": explanation.event.map(|event| event.0.to_string()),
+        "cause": explanation.cause.map(|event| event.0.to_string()),
+        "turning_point_s": explanation.turning_point.map(|time| time.as_secs_f64()),
+        "peers": explanation.peers,
+        "html": explanation.html,
+    })
 }
 
 /// `GET /api/runs/{id}/report.html`: downloads the report. It is regenerated, so that old runs can be replayed too.

@@ -34,6 +34,7 @@ fn entry(entry: Entry, registry: &Registry) -> Value {
             let mut body = serde_json::to_value(&experiment).unwrap_or_default();
             body["seed"] = experiment.seed().into();
             body["topic"] = experiment.topic().into();
+            body["embedded"] = experiment.path.is_none().into();
             body["explore"] = json!(experiment.variants(&Values::new()).first());
             if program.is_some_and(|program| program.kind == ProgramKind::Reporter) {
                 body["network"] = "the program's own sockets".into();

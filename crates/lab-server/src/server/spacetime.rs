@@ -19,6 +19,9 @@ use super::error::ApiError;
 use super::recording_queries::{given, moment, number};
 use crate::view::log::LogLine;
 
+/// Up to this many peers are in numerical order, as in the Failure view. More are ordered so that arrows are short.
+const NUMERICAL_ROWS_MAX: usize = 7;
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct SpacetimeParams {
@@ -43,7 +46,7 @@ pub(super) async fn spacetime(
     lab.work(move |lab| {
         let run = lab.history.run(lab, &id)?;
         let key = format!("spacetime {}", raw.unwrap_or_default());
-        lab.history.answer(&run, &key, || Ok(to_json(&run.spacetime(&query))))
+        lab.history.answer(&run, &key, || Ok(to_json(&run.spacetime(&query), &query)))
     })
     .await?
 }
@@ -93,13 +96,17 @@ pub(super) fn kind_of(field: &str, name: &str) -> Result<Kind, ApiError> {
     })
 }
 
-fn to_json(spacetime: &Spacetime) -> Value {
+fn to_json(spacetime: &Spacetime, query: &SpacetimeQuery) -> Value {
+    let mut rows = spacetime.peers.clone();
+    if query.peers.is_empty() && rows.len() <= NUMERICAL_ROWS_MAX {
+        rows.sort_unstable();
+    }
     let mut to_json = json!({
         "from": spacetime.from.as_secs_f64(),
         "to": spacetime.to.as_secs_f64(),
         "total": spacetime.total,
         "total_all": spacetime.total_all,
-        "peers": spacetime.peers,
+        "peers": rows,
         "hidden_peers": spacetime.hidden_peers,
         "quiet_peers": spacetime.quiet_peers,
     });

@@ -12,6 +12,7 @@ use super::Lab;
 use super::error::ApiError;
 use crate::run_manager::Found;
 use crate::view;
+use crate::view::peers::Status;
 use crate::view::timeline::{COLUMNS_MAX, TimelineSnapshot};
 
 /// Default number of columns.
@@ -34,6 +35,10 @@ pub(super) struct TimelineResponse {
     recorded: bool,
     /// Number of events so far.
     total: u64,
+    /// Whether any peer has entered a state of a statechart.
+    has_states: bool,
+    /// Number of peers that are down at the end of the run; `None` until then.
+    down: Option<usize>,
     #[serde(flatten)]
     course: TimelineSnapshot,
 }
@@ -61,12 +66,15 @@ fn response(found: &Found, width: usize) -> TimelineResponse {
     let live = run.state != view::State::Ended;
     let end = std::time::Duration::try_from_secs_f64(run.virtual_seconds).unwrap_or_default();
     let to = view.clock().max(Instant::ZERO + end);
+    let is_down = |&peer: &u32| view.peers().status(peer) == Some(Status::Crashed);
     TimelineResponse {
         from: 0.0,
         to: to.as_secs_f64(),
         live,
         recorded: run.folder.is_some(),
         total: view.log().seen().max(recorded),
+        has_states: view.timeline().has_states(),
+        down: (!live).then(|| (1..=run.peers).filter(is_down).count()),
         course: view.timeline().course(to, width),
     }
 }

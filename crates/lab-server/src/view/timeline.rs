@@ -123,6 +123,7 @@ pub struct Timeline {
     marks: Vec<BoundedMarks>,
     targets: BTreeMap<u8, Mark>,
     done: Option<Mark>,
+    has_states: bool,
 }
 
 /// The earliest and latest marks of one kind, and the number of marks dropped in between.
@@ -150,7 +151,7 @@ impl BoundedMarks {
 impl Default for Timeline {
     fn default() -> Self {
         let marks = MarkKind::MANY.map(|_| BoundedMarks::default()).into();
-        Self { width_ns: WIDTH_NS, columns: Vec::new(), marks, targets: BTreeMap::new(), done: None }
+        Self { width_ns: WIDTH_NS, columns: Vec::new(), marks, targets: BTreeMap::new(), done: None, has_states: false }
     }
 }
 
@@ -163,6 +164,7 @@ impl Timeline {
             Kind::Sent => delta.sent = 1,
             Kind::Delivered => delta.delivered = 1,
             Kind::Dropped => delta.dropped = 1,
+            Kind::Entered => self.has_states = true,
             _ => {}
         }
         if delta != Column::default() {
@@ -190,6 +192,11 @@ impl Timeline {
             let index = MarkKind::MANY.iter().position(|&(known, _)| known == kind).unwrap_or(0);
             self.marks[index].push(Mark::new(event, kind), MarkKind::MANY[index].1);
         }
+    }
+
+    /// Whether any peer has entered a state of a statechart.
+    pub(crate) const fn has_states(&self) -> bool {
+        self.has_states
     }
 
     /// Marks the event at which all peers met a progress target, or removes that mark if `is_met` is false.

@@ -1,12 +1,11 @@
 // Annotates discs with numbers, captions and highlight rings.
 
 import { kindColor, mix } from "../colors";
+import { NUMBER_RADIUS } from "../radius";
 import type { Discs } from "./discs";
 import type { Scene } from "./scene";
 import type { Context2D } from "./strokes";
 
-/** Minimum radius in pixels for a number to fit inside a disc. */
-const NUMBER_RADIUS = 9;
 /** Opacity of the role colour that fills the middle of a disc. */
 const ROLE_TINT = 0.55;
 const FONT = "system-ui, sans-serif";
@@ -66,20 +65,25 @@ interface Caption {
 }
 
 /** Draws captions on the outward side of the discs, skipping any that would overlap a disc or a caption. */
-export function captions(g: Context2D, context: LabelContext): void {
+export function captions(g: Context2D, context: LabelContext, width: number): void {
   const { scene, visible, at, palette } = context;
   g.font = `11px ${FONT}`;
   g.lineWidth = 3;
   g.lineJoin = "round";
   g.strokeStyle = palette.paper;
   g.fillStyle = palette.ink;
-  const middle = centroidOf(visible.map(at));
+  const [cx, cy, reach] = centroidOf(visible.map(at));
   const taken = visible.map((i): Caption["box"] => {
     const [[x, y], r] = [at(i), context.radius(i)];
     return [x - r, y - r, x + r, y + r];
   });
   for (const i of visible) {
-    const caption = captionOf(scene.caption(i), at(i), context.radius(i), middle, g);
+    const [x, y] = at(i);
+    const outward = sideOf((x - cx) / reach, (y - cy) / reach);
+    const on = (side: Side) => captionOf(scene.caption(i), [x, y], context.radius(i), side, g);
+    const preferred = on(outward);
+    const isCut = preferred.box[0] < 0 || preferred.box[2] > width;
+    const caption = isCut ? within(on(y < cy ? "above" : "below"), width) : preferred;
     if (taken.some((other) => overlap(other, caption.box))) continue;
     taken.push(caption.box);
     g.textAlign = caption.side === "left" ? "right" : caption.side === "right" ? "left" : "center";
@@ -91,20 +95,20 @@ export function captions(g: Context2D, context: LabelContext): void {
 
 const LINE_PX = 12;
 
-function captionOf(
-  text: string,
-  [x, y]: Point,
-  radius: number,
-  [cx, cy, reach]: [number, number, number],
-  g: Context2D,
-): Caption {
-  const side = sideOf((x - cx) / reach, (y - cy) / reach);
+function captionOf(text: string, [x, y]: Point, radius: number, side: Side, g: Context2D): Caption {
   const wide = g.measureText(text).width;
   const dx = side === "left" ? -radius - 7 : side === "right" ? radius + 7 : 0;
   const dy = side === "above" ? -radius - 10 : side === "below" ? radius + 12 : 0;
   const left = side === "left" ? x + dx - wide : side === "right" ? x + dx : x - wide / 2;
   const top = y + dy - LINE_PX / 2;
   return { text, x: x + dx, y: y + dy, side, box: [left, top, left + wide, top + LINE_PX] };
+}
+
+/** Shifts a caption sideways, so that the canvas does not cut it. */
+function within(caption: Caption, width: number): Caption {
+  const [left, top, right, bottom] = caption.box;
+  const shift = Math.max(-left, Math.min(0, width - right));
+  return { ...caption, x: caption.x + shift, box: [left + shift, top, right + shift, bottom] };
 }
 
 function overlap(a: Caption["box"], b: Caption["box"]): boolean {

@@ -300,7 +300,7 @@ export class Renderer {
     const named = lit === null ? visible : visible.filter((i) => lit.has(i));
     const context = { scene, visible: named, at, radius, palette };
     numbers(this.ctx, context);
-    if (view.captions) captions(this.ctx, context);
+    if (view.captions) captions(this.ctx, context, view.size.width);
     siteLabels(this.ctx, view.names, palette.quiet);
   }
 

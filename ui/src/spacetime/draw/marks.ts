@@ -70,16 +70,18 @@ export function shapeOf(mark: Pick<Mark, "event">): Shape | null {
 
 /** The drawing order of the shapes. Rare shapes are drawn on top of common ones. */
 const ORDER: readonly Shape[] = [
-  ...(["end", "tick", "progress", "report", "start", "note", "enter"] as const),
+  ...(["end", "tick", "progress", "report", "start", "note"] as const),
   ...(["done", "met", "stop", "ring", "cross", "violated"] as const),
 ];
 
-export function drawMarks(
+/** Draws the names of states, then calls `drawBetween`, so that no name covers what it draws, then the other events. */
+export function drawMarks<T>(
   g: CanvasRenderingContext2D,
   frame: Frame,
   scene: Scene,
   options: DrawOptions,
-) {
+  drawBetween: () => T,
+): T {
   const [first, last] = visibleRows(frame, scene.peers.length);
   const layers = new Map<Shape, [Mark, number, number][]>();
   for (let row = first; row < last; row++)
@@ -88,7 +90,10 @@ export function drawMarks(
       layers.set(shape, layer);
       layer.push([mark, x, yOf(frame, row)]);
     }
+  drawLayer(g, "enter", layers.get("enter") ?? [], options, frame);
+  const result = drawBetween();
   for (const shape of ORDER) drawLayer(g, shape, layers.get(shape) ?? [], options, frame);
+  return result;
 }
 
 function drawLayer(
@@ -199,8 +204,10 @@ function state(
   const text = frame.row >= 15 ? truncate(g, mark.event.name, room - 10) : "";
   const wide = text ? g.measureText(text).width + 8 : 4;
   if (text && wide < NAME_PX_MIN - 12) return;
-  // Draw above the line if there is room, so that simultaneous events are not covered.
-  const middle = frame.row >= FLAG_ROW_PX ? y - 7 - high / 2 : y;
+  // No arrow passes below the lowest row.
+  const side = y + frame.row > frame.height ? 1 : -1;
+  // Draw beside the line if there is room, so that simultaneous events are not covered.
+  const middle = frame.row >= FLAG_ROW_PX ? y + side * (10 + high / 2) : y;
   g.fillStyle = theme.surface;
   g.strokeStyle = theme.quiet;
   g.lineWidth = 1;

@@ -18,22 +18,8 @@ const SUBSCRIPTIONS: [Subscription, string, string][] = [
   ["spy", "spy", "Every call to a state handler"],
 ];
 
-export function JoinButton() {
-  return (
-    <p class="join-network">
-      <button
-        type="button"
-        class="plain"
-        data-testid="join-network"
-        title="Watch remote statecharts from Rumormill or Python's miros-rabbitmq"
-        onClick={() => {
-          isOpen.value = true;
-        }}
-      >
-        Join a network of statecharts…
-      </button>
-    </p>
-  );
+export function openJoinDialog(): void {
+  isOpen.value = true;
 }
 
 export function JoinDialog() {
