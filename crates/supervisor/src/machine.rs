@@ -256,7 +256,8 @@ impl Machine {
         let setting = setting.unwrap_or("`timeout` in the experiment");
         match self.processes.real().take_stuck() {
             Some(timeout) => Refusal::Stuck(format!(
-                "has run for {timeout:?} {STUCK} {what}. That may be an endless loop. If it is only slow, raise {setting}"
+                "has run for {timeout:?} {STUCK} {what}. That may be an endless loop, or a long busy wait. \
+                 If it is only slow, raise {setting}"
             )),
             None => Refusal::Invalid(format!(
                 "used {what}, which is not simulated. Turn that part of the program off, or replace it in the test"

@@ -51,6 +51,7 @@ use crate::deployment::root::Root;
 use crate::runner::watchdog::Progress;
 
 pub(crate) use image::FrozenProcesses;
+pub(crate) use laps::LOOPS_MAX;
 pub(crate) use real_files::Listings;
 pub use start::try_tracing;
 pub(crate) use sys::SDK_OBJECT;

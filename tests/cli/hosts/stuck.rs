@@ -62,13 +62,16 @@ fn a_loop_that_counts_is_preempted_at_the_same_lap_unless_nothing_ends_it() {
             pthread_t thread;
             long laps = 0;
             sleep(1);
-            pthread_create(&thread, 0, set, words[1]);
-            while (!is_set) laps += rand() % 2;
+            for (int round = 0; round < 12; round++, is_set = 0) {
+                pthread_create(&thread, 0, set, words[1]);
+                while (!is_set) laps += rand() % 2;
+                usleep(50000);
+            }
             printf("done\n%ld\n", laps);
         }"#;
     compile(folder.path(), "p", code);
     let hosts = |milliseconds| format!("[host('db', ['./p', '{milliseconds}'])], timeout = '300ms'");
-    let [first, second] = [(); 2].map(|()| Log::of(folder.path(), &hosts(20), "at('2s', wait())"));
+    let [first, second] = [(); 2].map(|()| Log::of(folder.path(), &hosts(5), "at('2s', wait())"));
     first.assert_seconds("done", &[1]);
     assert_eq!(first.0, second.0);
     rumormill(folder.path(), "explore t.star --seeds 1..2").expect(0);

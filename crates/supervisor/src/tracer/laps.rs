@@ -14,8 +14,8 @@ use super::{RealId, Tracees};
 const SAMPLES: usize = 4;
 const SAMPLE_INSTRUCTIONS: usize = 5000;
 
-/// DR0 holds the address, and the lowest bit of DR7 makes it a breakpoint.
-const ADDRESS_REGISTER: usize = 0;
+/// DR0 to DR3 hold an address each, and bit 2n of DR7 makes the nth a breakpoint.
+pub const LOOPS_MAX: usize = 4;
 const CONTROL_REGISTER: usize = 7;
 
 fn set_debug_register(thread: RealId, number: usize, value: u64) -> nix::Result<()> {
@@ -45,16 +45,20 @@ impl Tracees {
         let most = visits.values().map(total).max()?;
         let (&(_, head), _) = visits.iter().find(|(_, counts)| 5 * total(counts) > 3 * most)?;
         // Some virtual machines have no debug registers.
-        set_debug_register(self.thread(id).ok()?.real, ADDRESS_REGISTER, head).ok()?;
+        set_debug_register(self.thread(id).ok()?.real, 0, head).ok()?;
         Some(head)
     }
 
-    /// Makes a thread's steps end as [spinning](super::Step::Spinning) once it has come to `head` this often.
-    pub fn limit_laps(&mut self, id: Tid, head: u64, laps: u32) -> nix::Result<()> {
+    /// Makes a thread's steps end as [spinning](super::Step::Spinning) once it has come to `heads` this often.
+    pub fn limit_laps(&mut self, id: Tid, heads: &[u64], laps: u32) -> nix::Result<()> {
         self.laps_left = Some(laps);
         let real = self.thread(id)?.real;
-        set_debug_register(real, ADDRESS_REGISTER, head)?;
-        set_debug_register(real, CONTROL_REGISTER, 1)
+        let mut enabled = 0;
+        for (number, head) in (0..LOOPS_MAX).zip(heads) {
+            set_debug_register(real, number, *head)?;
+            enabled |= 1 << (2 * number);
+        }
+        set_debug_register(real, CONTROL_REGISTER, enabled)
     }
 
     /// Removes that limit, and returns whether the thread has reached it.
