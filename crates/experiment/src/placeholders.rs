@@ -11,6 +11,10 @@ use crate::{Parameter, Program, ProgramKind};
 /// The placeholders that every host has, besides the experiment's parameters.
 const BUILT_IN: [&str; 4] = ["host", "host_number", "address", "folder"];
 
+/// What other tools call them.
+const SYNONYMS: [(&str, &str); 4] =
+    [("hostname", "host"), ("host_name", "host"), ("ip", "address"), ("addr", "address")];
+
 pub(crate) fn warnings(program: &Program, plan: &Plan, parameters: &[Parameter]) -> Vec<String> {
     let mut texts = Vec::new();
     let hosts = program.arguments.get("hosts").and_then(Value::as_array).into_iter().flatten();
@@ -27,7 +31,8 @@ pub(crate) fn warnings(program: &Program, plan: &Plan, parameters: &[Parameter])
     let known = Vec::from_iter(BUILT_IN.into_iter().chain(parameters.iter().map(|parameter| &*parameter.name)));
     let typed = BTreeSet::from_iter(texts.into_iter().flat_map(names_in_braces).filter(|name| !known.contains(name)));
     let warning = |typed: &str| {
-        let meant = known.iter().find(|name| is_slip(typed, name))?;
+        let synonym = SYNONYMS.iter().find(|(other, _)| *other == typed).map(|(_, ours)| ours);
+        let meant = synonym.or_else(|| known.iter().find(|name| is_slip(typed, name)))?;
         Some(format!("{{{typed}}} is no placeholder, and is passed on as it is; did you mean {{{meant}}}?"))
     };
     typed.into_iter().filter_map(warning).collect()

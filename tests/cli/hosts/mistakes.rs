@@ -27,6 +27,15 @@ fn a_fault_after_the_limit_is_neither_a_bug_nor_a_pass() {
 }
 
 #[test]
+fn a_search_that_stops_before_its_fault_is_inconclusive() {
+    let folder = folder();
+    let text = "experiment(title = 't', protocol = servers([host('a', ['sleep', '1'])]), \
+                stop = time_limit('5s'), faults = [at('6s', crash(1))])";
+    std::fs::write(folder.path().join("t.star"), text).unwrap();
+    rumormill(folder.path(), "explore t.star --seeds 1..2").expect(3).expect_stdout(&["a fault is planned at 6 s"]);
+}
+
+#[test]
 fn a_run_lasts_until_its_last_fault() {
     let faults = "at('1s', wait()), at('20s', kill(1)), at('30s', restart(1))";
     Log::of(folder().path(), "[host('a', sh('echo up; sleep 999'))]", faults).assert_seconds("up", &[0, 30]);
@@ -42,9 +51,13 @@ fn a_run_that_only_gets_ready_is_inconclusive() {
 #[test]
 fn only_a_placeholder_that_is_probably_misspelt_gets_a_warning() {
     let folder = folder();
-    write(folder.path(), "[host('a', ['echo', '{adress}', '{hots}', '{port}', '${hosts}'])]", "at('1s', wait())");
+    write(
+        folder.path(),
+        "[host('a', ['echo', '{adress}', '{hots}', '{port}', '${hosts}', '{hostname}'])]",
+        "at('1s', wait())",
+    );
     let output = rumormill(folder.path(), "run t.star").expect(0);
-    assert_eq!(output.err.matches("is no placeholder").count(), 2, "{output:#?}");
+    assert_eq!(output.err.matches("is no placeholder").count(), 3, "{output:#?}");
     output.expect_stderr(&["{adress}", "did you mean {address}?", "did you mean {host}?"]);
     rumormill(folder.path(), "logs latest").expect(0).expect_stdout(&["{adress} {hots} {port}"]);
 }

@@ -1,5 +1,7 @@
 //! Collects the [evidence](crate::evidence) of a run.
 
+use std::time::Duration;
+
 use rumormill_check::general;
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::dynamic::Dynamic;
@@ -10,7 +12,7 @@ use rumormill_core::time::nanos;
 use super::{Control, Engine};
 use crate::event::{Layout, Simulable};
 use crate::evidence::{Assessment, Best, Summary, Witnessed, find_gaps};
-use crate::settings::StopRule;
+use crate::settings::{Settings, StopRule};
 use crate::shard::activity::{activity_of, is_disturbance, names_of};
 
 fn evidence_of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> impl Iterator<Item = (&'static str, Evidence)> {
@@ -39,6 +41,16 @@ pub(crate) fn totals_of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> Summa
         activity,
         ..Summary::default()
     }
+}
+
+/// Returns the time of a fault that its user expects although it follows the time limit, and that limit.
+fn late_fault(settings: &Settings, has_director: bool) -> Option<(Duration, Duration)> {
+    let (faults, limit) = (&settings.plan.faults, settings.time_limit);
+    let late = faults.iter().find(|it| it.at > limit && is_disturbance(&it.fault))?;
+    // A protocol's endless churn may be cut short on purpose.
+    let waits_for_plan = has_director && settings.stop == StopRule::TargetsMet;
+    let has_hosts = faults.iter().any(|it| matches!(it.fault, Fault::HostFormat(_)));
+    (waits_for_plan || has_hosts).then_some((late.at, limit))
 }
 
 impl Assessment {
@@ -82,12 +94,7 @@ impl Witnessed {
             self.unfinished
                 .get_or_insert_with(|| format!("{command} did not end in a run of seed {}", run.settings.seed));
         }
-        // Such a run waits for the rest of its plan, so its user expects all of that to happen.
-        if run.shards[0].director.is_some() && run.settings.stop == StopRule::TargetsMet {
-            let limit = run.settings.time_limit;
-            let late = run.settings.plan.faults.iter().find(|it| it.at > limit && is_disturbance(&it.fault));
-            self.late_fault = self.late_fault.or(late.map(|it| (it.at, limit)));
-        }
+        self.late_fault = self.late_fault.or_else(|| late_fault(&run.settings, run.shards[0].director.is_some()));
         if let Some((name, why)) = run.shards[0].monitor.as_ref().and_then(|monitor| monitor.undecided.first()) {
             let name = label(name);
             let seed = run.settings.seed;
