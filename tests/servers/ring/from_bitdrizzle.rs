@@ -55,3 +55,30 @@ fn stored_names_keep_their_meaning_and_a_failed_key_is_no_default() {
     assert_eq!(hosts.read("copy"), "one");
     assert_eq!(output.out.lines().filter(|line| *line == "two").count(), 2, "{output:#?}");
 }
+
+#[test]
+fn a_lookup_says_when_it_changes_the_default_key() {
+    let output = run_script(&Hosts::new(1), &["SM", "put keep precious", "W", "LH", "LH keep", "LH keep", "R"]);
+    let output = output.expect(0);
+    assert_eq!(output.out.matches("now uses").count(), 1, "{output:#?}");
+    output.expect_stdout(&["a bare R or D now uses the key \"keep\"", "precious"]);
+}
+
+#[test]
+fn the_literal_settings_of_config_py_are_taken() {
+    let hosts = Hosts::new(1);
+    let write = |name: &str, lines: &[&str]| fs::write(hosts.folder().join(name), lines.join("\r\n")).unwrap();
+    write("a#b", &["mine, all mine"]);
+    write(
+        "config.py",
+        &["net_size = 2 # few", "data_file='a#b'", "piece_size = 5", "\"\"\"", "net_size = 3", "\"\"\""],
+    );
+    let output = run_script(&hosts, &["MM", "W", "R test_key"]).expect(0);
+    let output = output.expect_stderr(&["taken from config.py: data_file = a#b, net_size = 2, piece_size = 5"]);
+    output.expect_stdout(&["2 of 2 nodes", "14 bytes in 3 pieces", "mine, all mine"]);
+
+    let key = "ab".repeat(32);
+    write("config.py", &["net_size = 2 * 3", "piece_size = 0", "host = 'localhost'", &format!("test_key = '{key}'")]);
+    let output = run_script(&hosts, &["RL"]).expect(1).expect_stderr(&[&format!("{key} is not stored")]);
+    output.expect_stderr(&["line 1: net_size is ignored", "line 2: piece_size is ignored", "line 3: host is ignored"]);
+}

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail};
 
-use super::test_file;
+use super::defaults::Defaults;
 use crate::commands::args::{JoinTarget, join_target};
 
 pub(super) const HELP: &str = "\
@@ -34,7 +34,8 @@ H, help                 show this help
 
 A bare W writes test_file.txt, or a sample text, in pieces of 256 bytes; test_key stands for its key.
 Other files have pieces of 32 KiB, unless you give a size.
-A missing key defaults to the last one that worked, and at first to test_key.
+A missing key defaults to the last one that worked, also in LH, and at first to test_key.
+A config.py in this folder can set net_size, data_file, piece_size and test_key.
 Quote names that contain spaces.";
 
 /// The words offered for completion.
@@ -93,7 +94,7 @@ pub(super) enum Command {
 
 impl Command {
     /// Parses a line. Command words are case-insensitive.
-    pub(super) fn of(line: &str) -> anyhow::Result<Self> {
+    pub(super) fn of(line: &str, defaults: &Defaults) -> anyhow::Result<Self> {
         let words = words(line)?;
         let mut words = words.into_iter();
         let verb = words.next().unwrap_or_default().to_ascii_uppercase();
@@ -107,7 +108,7 @@ impl Command {
         let command = match verb {
             "H" | "HELP" | "?" => Self::Help,
             "SM" => Self::Many(1),
-            "MM" => Self::Many(number(words.next(), 24, 1..=NODES_MAX as u64, "nodes")? as usize),
+            "MM" => Self::Many(words.next().as_deref().map_or(Ok(defaults.nodes), node_count)?),
             "FN" | "FIND" => Self::Find(words.next()),
             "JN" => {
                 Self::Join(words.next().map(|text| join_target(&text).map_err(|why| anyhow!("{why}"))).transpose()?)
@@ -123,9 +124,9 @@ impl Command {
             }),
             "LH" | "LOOKUP" => Self::Lookup(words.next()),
             "W" | "WN" | "WL" => {
-                let file = words.next().unwrap_or_else(|| test_file::NAME.into());
-                let piece = words.next().map(|text| number(Some(text), 0, 1..=1 << 30, "bytes per piece"));
-                Self::Write(place, file.into(), piece.transpose()?.map(|piece| piece as usize))
+                let file = words.next().map_or_else(|| defaults.test_file.path.clone(), PathBuf::from);
+                let piece = words.next().as_deref().map(piece_size).transpose()?;
+                Self::Write(place, file, piece)
             }
             "R" | "RN" | "RL" | "GET" => Self::Read(place, words.next(), words.next().map(PathBuf::from)),
             "D" | "DN" | "DL" => Self::Delete(place, words.next()),
@@ -136,7 +137,10 @@ impl Command {
                 Self::Put(key, words.by_ref().collect::<Vec<_>>().join(" "))
             }
             "PEERS" => Self::Peers,
-            "WATCH" => Self::Watch(Duration::from_secs(number(words.next(), 10, 1..=WATCH_MAX, "seconds")?)),
+            "WATCH" => {
+                let seconds = words.next().map_or(Ok(10), |text| number(&text, 1..=WATCH_MAX, "seconds"))?;
+                Self::Watch(Duration::from_secs(seconds))
+            }
             "X" | "EXIT" | "QUIT" => Self::Exit,
             _ => bail!("unknown command {verb:?}; H lists the commands"),
         };
@@ -152,8 +156,15 @@ pub(super) fn is_key_option(word: &str) -> bool {
     word.eq_ignore_ascii_case("K")
 }
 
-fn number(text: Option<String>, default: u64, range: std::ops::RangeInclusive<u64>, what: &str) -> anyhow::Result<u64> {
-    let Some(text) = text else { return Ok(default) };
+pub(super) fn node_count(text: &str) -> anyhow::Result<usize> {
+    Ok(number(text, 1..=NODES_MAX as u64, "nodes")? as usize)
+}
+
+pub(super) fn piece_size(text: &str) -> anyhow::Result<usize> {
+    Ok(number(text, 1..=1 << 30, "bytes per piece")? as usize)
+}
+
+fn number(text: &str, range: std::ops::RangeInclusive<u64>, what: &str) -> anyhow::Result<u64> {
     match text.parse() {
         Ok(number) if range.contains(&number) => Ok(number),
         _ => bail!("\"{text}\" is not a valid number of {what}; write one from {} to {}", range.start(), range.end()),
@@ -206,7 +217,7 @@ mod tests {
             ("x", Command::Exit),
         ];
         for (line, command) in cases {
-            assert_eq!(Command::of(line).unwrap(), command, "{line}");
+            assert_eq!(Command::of(line, &Defaults::default()).unwrap(), command, "{line}");
         }
     }
 
@@ -224,7 +235,7 @@ mod tests {
             ("W \"open", "not closed"),
         ];
         for (line, why) in cases {
-            let error = Command::of(line).unwrap_err().to_string();
+            let error = Command::of(line, &Defaults::default()).unwrap_err().to_string();
             assert!(error.contains(why), "{line}: {error}");
         }
     }

@@ -2,6 +2,7 @@
 
 mod block_store;
 mod command;
+mod defaults;
 mod nodes;
 mod session;
 mod test_file;
@@ -19,13 +20,14 @@ use rustyline::validate::Validator;
 use rustyline::{CompletionType, Config, Editor, Helper};
 
 use command::{Command, WORDS};
+use defaults::Defaults;
 use rumormill_cli::interrupt::Interrupt;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 use session::Session;
 
 /// Executes commands from the terminal or standard input until EOF or an exit command.
 pub(super) fn prompt() -> CommandResult {
-    let mut session = Session::new().map_err(Failure::Run)?;
+    let mut session = Session::new(Defaults::load()).map_err(Failure::Run)?;
     let interrupt = Interrupt::listen();
     let interrupt_handler = session.nodes.interrupt_handler();
     interrupt.tell(move || {
@@ -34,7 +36,8 @@ pub(super) fn prompt() -> CommandResult {
     });
     let is_interactive = std::io::stdin().is_terminal();
     if is_interactive {
-        output::line("a distributed hash table: MM starts 24 nodes, H lists the commands");
+        let nodes = output::plural(session.defaults.nodes as u64, "node");
+        output::line(&format!("a distributed hash table: MM starts {nodes}, H lists the commands"));
     }
     let failed = run_loop(&mut session).map_err(Failure::Run)?;
     session.nodes.close().map_err(Failure::from)?;
@@ -65,7 +68,7 @@ fn run_loop(session: &mut Session) -> anyhow::Result<bool> {
         }
         let _ = editor.add_history_entry(&line);
         let began = Instant::now();
-        let result = match Command::of(&line) {
+        let result = match Command::of(&line, &session.defaults) {
             Ok(Command::Exit) => return Ok(failed),
             Ok(command) => session.execute(&command),
             Err(error) => Err(error),

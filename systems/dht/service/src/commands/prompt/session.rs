@@ -11,6 +11,7 @@ use rumormill_dht_protocol::content::Kind;
 
 use super::block_store::{self, BlockStore, Here};
 use super::command::{Command, Form, HELP, Where, is_key_option};
+use super::defaults::Defaults;
 use super::nodes::Nodes;
 use super::{test_file, why};
 use crate::commands::args::JoinTarget;
@@ -33,6 +34,7 @@ type CommandResult = anyhow::Result<Option<String>>;
 
 pub(super) struct Session {
     pub(super) nodes: Nodes,
+    pub(super) defaults: Defaults,
     /// A node of an existing ring, found by the `FN` command.
     entry: Option<Client>,
     here: Here,
@@ -41,8 +43,8 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn new() -> anyhow::Result<Self> {
-        Ok(Self { nodes: Nodes::new()?, entry: None, here: Here::default(), last: None })
+    pub(super) fn new(defaults: Defaults) -> anyhow::Result<Self> {
+        Ok(Self { nodes: Nodes::new()?, defaults, entry: None, here: Here::default(), last: None })
     }
 
     /// Executes a command. If the node dies while serving it, retries once on another node.
@@ -71,7 +73,13 @@ impl Session {
             Command::Listening => self.listening(),
             Command::Size => output::line(&output::plural(self.client()?.peers()?.len() as u64, "node")),
             Command::Info(form) => info(&self.client()?.about()?, form),
-            Command::Lookup(key) => return self.with_key(Where::Ring, key, Self::lookup),
+            Command::Lookup(key) => {
+                // A lookup seems to change nothing, but it chooses what a bare `D` deletes.
+                let default = self.last.as_deref().unwrap_or(test_file::KEY_NAME);
+                let new_default = key.clone().filter(|key| key != default);
+                self.with_key(Where::Ring, key, Self::lookup)?;
+                return Ok(new_default.map(|key| format!("a bare R or D now uses the key {key:?}")));
+            }
             Command::Write(place, file, piece) => return self.write(place, &file, piece),
             Command::Read(place, Some(option), Some(key)) if is_key_option(&option) && !self.has(place, &option)? => {
                 return self.act(Command::Read(place, Some(key.display().to_string()), None));
@@ -99,8 +107,10 @@ impl Session {
     /// Returns a client for this prompt's first live node, or else for the node found by the `FN` command.
     fn client(&mut self) -> anyhow::Result<Client> {
         let client = self.nodes.first().or(self.entry.as_ref()).cloned();
-        client
-            .context("not connected to a ring: MM starts 24 nodes, SM starts one, and FN finds a ring on this machine")
+        client.with_context(|| {
+            let nodes = output::plural(self.defaults.nodes as u64, "node");
+            format!("not connected to a ring: MM starts {nodes}, SM starts one, and FN finds a ring on this machine")
+        })
     }
 
     /// Whether a value is stored under a name. Such a value takes precedence over BitDrizzle's `K` and `test_key`.
@@ -128,8 +138,13 @@ impl Session {
             bail!("a key must not be empty");
         }
         let summary = if key == test_file::KEY_NAME && !self.has(place, &key)? {
-            let hint = || format!("{key} stands for {}, which a bare W or WL writes", test_file::NAME);
-            command(self, &test_file::key()?.to_string()).with_context(hint)?
+            let file = &self.defaults.test_file;
+            let hint = match file.key {
+                Some(_) => format!("{key} is set in config.py"),
+                None => format!("{key} stands for {}, which a bare W or WL writes", file.path.display()),
+            };
+            let hash = file.key()?.to_string();
+            command(self, &hash).context(hint)?
         } else {
             command(self, &key)?
         };
@@ -212,7 +227,8 @@ impl Session {
 
     fn write(&mut self, place: Where, file: &Path, piece: Option<usize>) -> CommandResult {
         let ring = if place == Where::Ring { Some(self.client()?) } else { None };
-        let is_test_file = file == Path::new(test_file::NAME);
+        let test_file = &self.defaults.test_file;
+        let is_test_file = file == test_file.path;
         if let (Some(client), None) = (&ring, piece)
             && !is_test_file
         {
@@ -222,15 +238,15 @@ impl Session {
             self.last = Some(moved.key);
             return Ok(Some(summary));
         }
-        if is_test_file && !file.exists() {
-            output::note(&format!("this folder has no {}, so a sample text is written", test_file::NAME));
+        if is_test_file && test_file.is_sample() {
+            output::note(&format!("this folder has no {}, so a sample text is written", file.display()));
         }
         let bytes = if is_test_file {
-            test_file::read()?
+            test_file.read()?
         } else {
             fs::read(file).with_context(|| format!("cannot read {}", file.display()))?
         };
-        let piece = piece.or_else(|| is_test_file.then(|| test_file::piece_size(&bytes)));
+        let piece = piece.or_else(|| is_test_file.then(|| test_file.piece_size(&bytes)));
         let place = self.block_store(&ring);
         let (root, pieces) = match piece {
             Some(size) => block_store::store_in_pieces(place, &bytes, size)?,
