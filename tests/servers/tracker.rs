@@ -153,3 +153,22 @@ fn a_silent_node_that_fails_its_probes_is_removed() {
     assert_eq!(tracker.send_line(&register), format!("{register}#"));
     assert!(within(LIMIT, || tracker.get("/metrics").contains("\nrumormill_tracker_nodes 0\n")));
 }
+
+#[test]
+fn the_console_explains_a_limited_number_of_malformed_lines() {
+    let folder = folder();
+    let mut tracker = Tracker::start(folder.path());
+    let help = run(folder.path(), ["tracker", "--help"]).expect(0).out;
+    let examples = help.split("printf '").skip(1).map(|rest| rest.split_once('\\').unwrap().0);
+    assert_eq!(examples.map(|line| tracker.send_line(line)).collect::<Vec<_>>(), ["REG@127.0.0.1:7000#", ""]);
+
+    for line in ["REG \x1b[2J", "auth@secret"].into_iter().chain(["UPT@1"; 30]) {
+        assert_eq!(tracker.send_line(line), "NACK@SYNTAX");
+    }
+    let stderr = tracker.child.stderr.take().unwrap();
+    drop(tracker);
+    let console = std::io::read_to_string(stderr).unwrap();
+    assert!(console.contains(r#""REG \x1b[2J\r\n"; expected REG@HOST:PORT"#), "{console}");
+    assert!(!console.contains("secret"), "{console}");
+    assert!((1..30).contains(&console.matches("expected UPT@NODE@NEIGHBOR@COST|").count()), "{console}");
+}

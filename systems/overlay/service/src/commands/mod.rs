@@ -39,10 +39,13 @@ impl Run for Overlay {
 #[command(
     name = "tracker",
     after_help = "\
+A node registers with REG@HOST:PORT, and announces a link with UPT@NODE@NEIGHBOR@COST|.
+
 Examples:
   rumormill tracker
   rumormill tracker --dir overlay --json
   printf 'REG@127.0.0.1:7000\\r\\n' | nc -q 1 127.0.0.1 61223
+  printf 'UPT@127.0.0.1:7000@127.0.0.1:7002@41.5|\\r\\n' | nc -q 1 127.0.0.1 61223
   rumormill tracker --replay overlay            print its journal and the resulting state"
 )]
 struct Tracker {

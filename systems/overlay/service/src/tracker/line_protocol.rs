@@ -54,13 +54,13 @@ async fn serve_connection(stream: TcpStream, shared: &Shared) -> io::Result<()> 
     let mut stream = BufReader::new(stream);
     let mut is_authorized = shared.token.is_none();
     loop {
-        let mut line = Vec::new();
+        let mut bytes = Vec::new();
         // Allow for CR LF, and one more byte to detect an overlong line.
         let mut limited = (&mut stream).take(LINE_BYTES as u64 + 3);
-        if timeout(IO_TIMEOUT, limited.read_until(b'\n', &mut line)).await?? == 0 {
+        if timeout(IO_TIMEOUT, limited.read_until(b'\n', &mut bytes)).await?? == 0 {
             return Ok(());
         }
-        let line = read(&line);
+        let line = read(&bytes);
         // Handle the authentication line here, so that the access token is never written to the journal.
         if let Some(sent) = line.as_ref().ok().and_then(|line| line.strip_prefix(AUTH)) {
             is_authorized = shared.token.is_none_or(|token| token.matches(sent.as_bytes()));
@@ -74,6 +74,9 @@ async fn serve_connection(stream: TcpStream, shared: &Shared) -> io::Result<()> 
             Ok(line) => shared.apply(What::Line { from: from.clone(), line }),
             Err(reason) => Reply { lines: vec![Packet::Refused(reason)], close: true },
         };
+        if reply.lines.contains(&Packet::Refused(Reason::Syntax)) {
+            shared.syntax_log.warn(&from, &bytes, shared.now());
+        }
         let text: String = reply.lines.iter().map(|line| format!("{line}\r\n")).collect();
         timeout(IO_TIMEOUT, stream.write_all(text.as_bytes())).await??;
         if reply.close {

@@ -7,6 +7,7 @@ pub mod journal;
 mod line_protocol;
 mod probe;
 mod status;
+mod syntax_log;
 
 use std::io;
 use std::net::SocketAddr;
@@ -21,6 +22,7 @@ use tokio::task::JoinHandle;
 
 use clock::Clock;
 use journal::{Entry, Journal, What};
+use syntax_log::SyntaxLog;
 
 /// The prefix of the line that carries the access token. A valid token gets no reply.
 pub(crate) const AUTH: &str = "AUTH@";
@@ -68,6 +70,7 @@ pub struct Server {
 struct Shared {
     tracker: Mutex<(Tracker, Option<Journal>)>,
     clock: Clock,
+    syntax_log: SyntaxLog,
     token: Option<AccessToken>,
 }
 
@@ -96,7 +99,8 @@ impl Server {
             }
             None => (Tracker::new(settings.config), None),
         };
-        let shared = Arc::new(Shared { tracker: Mutex::new((tracker, journal)), clock, token });
+        let syntax_log = SyntaxLog::default();
+        let shared = Arc::new(Shared { tracker: Mutex::new((tracker, journal)), clock, syntax_log, token });
         let tasks = vec![
             tokio::spawn(line_protocol::serve(nodes, Arc::clone(&shared))),
             tokio::spawn(probe::sweep(Arc::clone(&shared))),
