@@ -107,7 +107,7 @@ fn find_handles_accents_and_control_characters() {
 #[test]
 fn ambiguous_title_prompts_until_a_valid_choice_is_entered() {
     let folder = data("2,Jumanji (1995)\n838,Emma (1996)\n26958,Emma (1996)\n", "1,26958,3\n");
-    fs::write(folder.path().join("keys"), "average\nEmma (1996)\n3\n#2\n2\n").unwrap();
+    fs::write(folder.path().join("keys"), "veiw\naverage\nEmma (1996)\n3\n#2\n2\n").unwrap();
     let mut command = rumormill(folder.path());
     command
         .args(["movies", "--private", "--data", ".", "--user", "7"])
@@ -117,6 +117,7 @@ fn ambiguous_title_prompts_until_a_valid_choice_is_entered() {
         out.contains("2. Emma (1996), 1 rating (#26958)") && out.contains("Emma (1996): 3.00 from 1 rating"),
         "{out}"
     );
+    assert!(out.contains("INVALID: \"veiw\" is not an action"), "{out}");
     assert_eq!(out.matches("expected a number from 1 to 2").count(), 2, "{out}");
 }
 

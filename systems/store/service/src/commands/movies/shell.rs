@@ -87,7 +87,12 @@ impl Shell {
             "delete" => self.perform(Action::Delete, user),
             "change" => self.change(),
             "quit" | "exit" => Err(PromptError::EndOfInput),
+            "help" | "h" | "?" => {
+                output::line(MENU);
+                Ok(())
+            }
             _ => {
+                output::line(&format!("INVALID: {word:?} is not an action; choose one of these:"));
                 output::line(MENU);
                 Ok(())
             }
