@@ -140,6 +140,16 @@ class VisualCommunity:
 
     dispersy = VisualDispersy()
 
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        """Takes the arguments of Dispersy's `Community`, and passes them on if another base class has a constructor."""
+        dispersy = arguments[0] if arguments else options.get("dispersy")
+        if isinstance(dispersy, VisualDispersy):
+            self.dispersy = dispersy
+        classes = type(self).__mro__
+        later_bases = classes[classes.index(VisualCommunity) + 1 : -1]
+        if any("__init__" in vars(base) for base in later_bases):
+            super().__init__(*arguments, **options)
+
     def __init_subclass__(cls, **options: Any) -> None:
         global _community
         super().__init_subclass__(**options)
