@@ -168,3 +168,18 @@ fn a_saved_failure_keeps_its_path_and_says_what_differs_once_it_passes() {
     let fixed = command(again, &path, &[]).expect(0).json();
     assert!(fixed["no_longer_fails"][0].as_str().unwrap().ends_with("service has changed"), "{fixed:#}");
 }
+
+#[test]
+fn a_saved_failure_that_passes_names_the_overrides() {
+    let folder = folder();
+    let experiment = r#"experiment(
+    title = "t",
+    protocol = servers([host("a", ["test", "{fsync}", "=", "yes"])]),
+    parameters = [choice("fsync", "no", choices = ["yes", "no"])],
+    faults = [at("1s", wait())],
+)"#;
+    fs::write(folder.path().join("t.star"), experiment).unwrap();
+    run(folder.path(), ["explore", "t.star", "--seed=1"]).expect(1);
+    let output = run(folder.path(), "run failures/t-seed-1.star --fsync yes --seed 2".split(' ')).expect(0);
+    output.expect_stdout(&["set fsync to yes instead of no", "set the seed to 2 instead of 1"]);
+}

@@ -55,16 +55,20 @@ fn the_readme_the_manual_and_the_page_offer_the_ways_in_of_the_help() {
 }
 
 #[test]
-fn an_unknown_command_gets_a_suggestion_that_the_help_lists() {
+fn an_unknown_command_or_option_gets_a_suggestion_that_the_help_lists() {
     for (line, tip) in [
         ("search raft", "'explore'"),
         ("test raft", "'explore'"),
         ("raft", "'explore raft'"),
         ("explor raft", "'explore'"),
         ("shart", "'chart'"),
+        ("version", "'--version'"),
+        ("lab --port 8000", "'--listen'"),
+        ("tracker --port=6000", "'--listen'"),
+        ("ring node --bind 127.0.0.1", "'--listen'"),
     ] {
         let output = run(folder().path(), line.split(' ')).expect(2).expect_stderr(&[tip]);
-        assert!(!output.err.contains("shard"), "{output:#?}");
+        assert!(!output.err.contains("shard") && !output.err.contains("--reporter"), "{output:#?}");
     }
 }
 

@@ -57,6 +57,8 @@ assert os.path.exists('late')";
     assert_eq!(launch(folder.path(), code, "").expect(0).json()["messages"]["sent"], 1);
     let output = fs::read_to_string(only_entry(&folder.path().join("runs")).join("output/peer-2.log")).unwrap();
     assert_eq!(output, "['$(touch x); *', '2', '2', '20', '30']\n");
+    assert_eq!(run(folder.path(), ["logs", "latest", "2"]).expect(0).out, format!("102 | {output}"));
+    run(folder.path(), ["logs", "latest", "--json"]).expect(0).expect_stdout(&["output/peer-1.log"]);
     assert!(run(folder.path(), ["export", "latest", "--format", "csv"]).expect(0).out.contains("nonsense"));
 }
 

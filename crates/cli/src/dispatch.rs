@@ -129,8 +129,8 @@ pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
     let is_maelstrom = first == "maelstrom";
     let arguments = options::rewrite(arguments.clone(), &table, &gallery);
     let for_help = arguments.iter().any(help::is_request).then(|| table.clone());
-    let table = if for_help.is_some() { help::with_groups(table, group) } else { table };
-    let matches = match table.try_get_matches_from(&arguments) {
+    let mut table = if for_help.is_some() { help::with_groups(table, group) } else { table };
+    let matches = match table.try_get_matches_from_mut(&arguments) {
         Ok(matches) => matches,
         Err(error) if error.kind() == ErrorKind::DisplayHelp => {
             _ = error.print();
@@ -147,6 +147,7 @@ pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
             if !is_command && error.get(ContextKind::InvalidSubcommand) == Some(&ContextValue::String(first.into())) {
                 unknown::suggest(&mut error, first, &all(), gallery);
             }
+            unknown::suggest_option(&mut error, &arguments, &table);
             for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
                 if let Some(ContextValue::String(text)) = error.get(kind) {
                     error.insert(kind, ContextValue::String(output::without_password(text)));

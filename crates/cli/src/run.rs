@@ -192,7 +192,7 @@ pub(crate) fn print_explanation(explanation: &Explanation) {
 pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Interrupt) -> Result<Ended, Failure> {
     let experiment = resolved.experiment.clone();
     let has_nemesis = resolved.setup.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_)));
-    let own_checks = resolved.order.check.is_some().then(|| "the command line has chosen the checks".to_string());
+    let overrides = overrides(&resolved);
     rumormill_programs::lock_step::allow_breakpoints();
     let mut folder = None;
     let mut controller = None;
@@ -213,11 +213,33 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
     }
     let has_passed = file.outcome == Some(Outcome::Completed);
     let changes = has_passed.then(|| workbench.changes_since_saved(&experiment)).flatten();
-    let changes = changes.map(|changes| changes.into_iter().chain(own_checks).collect());
+    let changes = changes.map(|changes| changes.into_iter().chain(overrides).collect());
     // Real processes have all exited by now, so their last progress does not tell.
     let progress = controller.filter(|_| file.mode == rumormill_trace::Mode::Sim).map(|it| it.progress());
     let down = progress.map(|progress| u64::from(progress.peers.saturating_sub(progress.up)));
     Ok(Ended { file, folder, down, assessment, allowed: experiment.allowed_gaps(), has_nemesis, changes })
+}
+
+/// Describes the settings in which the command line departs from the experiment's file.
+fn overrides(resolved: &Resolved) -> Vec<String> {
+    let Resolved { order, experiment, .. } = resolved;
+    let text = |value: &serde_json::Value| value.as_str().map_or_else(|| value.to_string(), String::from);
+    let mut changes = Vec::new();
+    for (name, value) in experiment.with_current_names(&order.values) {
+        let value = text(&value);
+        match experiment.parameter(&name).map(|parameter| text(&parameter.default)) {
+            Some(saved) if saved == value => {}
+            Some(saved) => changes.push(format!("set {name} to {value} instead of {saved}")),
+            None => changes.push(format!("set {name} to {value}")),
+        }
+    }
+    let saved_seed = experiment.seed().filter(|seed| *seed != order.seed);
+    changes.extend(saved_seed.map(|saved| format!("set the seed to {} instead of {saved}", order.seed)));
+    changes
+        .extend(order.time_limit.map(|limit| format!("set the time limit to {}", humantime::format_duration(limit))));
+    changes.extend((order.mode != Mode::Sim).then(|| "chosen real processes".into()));
+    changes.extend(order.check.is_some().then(|| "chosen the checks".into()));
+    changes.iter().map(|change| format!("the command line has {change}")).collect()
 }
 
 /// Returns the cluster to use for `--as cluster`.

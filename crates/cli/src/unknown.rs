@@ -1,9 +1,10 @@
-//! What to suggest when the first argument is no command.
+//! What to suggest for an unknown command or option.
 
+use std::ffi::OsString;
 use std::path::Path;
 
 use clap::builder::StyledStr;
-use clap::error::{ContextKind, ContextValue};
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use rumormill_experiment::Gallery;
 use rumormill_sim::search::shell_word;
 
@@ -16,6 +17,26 @@ const SYNONYMS: [(&str, &[&str]); 5] = [
     ("list", &["ls", "experiments"]),
 ];
 
+/// What other tools call `--listen`, or a part of it.
+const LISTEN_SYNONYMS: [&str; 7] = ["--port", "-p", "--host", "--ip", "--bind", "--address", "--addr"];
+
+/// Suggests `--listen` for one of its synonyms, if the subcommand that `arguments` name has that option.
+pub(crate) fn suggest_option(error: &mut clap::Error, arguments: &[OsString], table: &clap::Command) {
+    let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg) else { return };
+    if error.kind() != ErrorKind::UnknownArgument || !LISTEN_SYNONYMS.contains(&option.as_str()) {
+        return;
+    }
+    let command =
+        arguments.iter().skip(1).fold(table, |command, word| command.find_subcommand(word).unwrap_or(command));
+    if command.get_arguments().any(|argument| argument.get_long() == Some("listen")) {
+        let tip = "'--listen' sets the address and port, as in '--listen 127.0.0.1:8000'";
+        error.remove(ContextKind::SuggestedArg);
+        // clap's usage line repeats the option that it has guessed.
+        error.remove(ContextKind::Usage);
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(tip)]));
+    }
+}
+
 /// Replaces clap's suggestions, which go by spelling alone and include hidden commands.
 pub(crate) fn suggest(error: &mut clap::Error, word: &str, commands: &[clap::Command], gallery: Gallery) {
     let mut similar = match error.remove(ContextKind::SuggestedSubcommand) {
@@ -25,6 +46,8 @@ pub(crate) fn suggest(error: &mut clap::Error, word: &str, commands: &[clap::Com
     similar.retain(|name| commands.iter().any(|command| command.get_name() == name && !command.is_hide_set()));
     let tip = if let Some((command, _)) = SYNONYMS.iter().find(|(_, others)| others.contains(&word)) {
         format!("that command is called '{command}'")
+    } else if word == "version" {
+        "'--version' prints the version".into()
     } else if is_experiment(word, gallery) {
         format!("'explore {0}' searches it for a bug, and 'run {0}' runs it once", shell_word(word))
     } else if let Some(command) = similar.last() {

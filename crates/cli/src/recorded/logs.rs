@@ -1,5 +1,10 @@
 //! `rumormill logs`: the output of a run's hosts, merged with its faults.
 
+use std::fs::File;
+use std::io::{BufRead as _, BufReader};
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
 use rumormill_core::escape;
 use rumormill_experiment::{Gallery, Problem};
 use rumormill_trace::{Line, LineKind, Logs, State};
@@ -11,6 +16,7 @@ use crate::{CommandResult, Context, Exit, Failure, JsonArgs, Run, output};
 #[derive(clap::Parser)]
 #[command(after_help = "\
 Times are virtual. Control characters are escaped. A saved failure is run again for its output.
+The output of launched programs has no times, and is printed peer by peer.
 
 Examples:
   rumormill logs latest
@@ -24,13 +30,40 @@ pub(crate) struct LogsArgs {
     json: JsonArgs,
 }
 
+/// The file with the output of a launched peer. Its lines have no times.
+struct OutputFile {
+    peer: u32,
+    path: PathBuf,
+}
+
+impl OutputFile {
+    /// Returns a run's files that are not empty. A link is skipped, because the run may come from someone else.
+    fn all(run: &Path, peers: u32) -> Vec<Self> {
+        let folder = run.join("output");
+        if !folder.is_dir() {
+            return Vec::new();
+        }
+        let files = (1..=peers).map(|peer| Self { peer, path: folder.join(format!("peer-{peer}.log")) });
+        files.filter(|file| file.path.symlink_metadata().is_ok_and(|it| it.is_file() && it.len() > 0)).collect()
+    }
+
+    fn print(&self, host: &str) -> std::io::Result<()> {
+        for line in BufReader::new(File::open(&self.path)?).split(b'\n') {
+            let row = format!("{host} | {}", String::from_utf8_lossy(&line?).trim_end_matches('\r'));
+            output::line(&escape::terminal(&row).to_string());
+        }
+        Ok(())
+    }
+}
+
 impl Run for LogsArgs {
     fn run(self, context: &Context) -> CommandResult {
-        let (mut logs, peers) = self.read(context)?;
+        let (mut logs, peers, mut files) = self.read(context)?;
         logs.notes.extend(logs.unready.values().map(|lack| format!("not ready at the end: {lack}")));
         if let Some(host) = &self.host {
             let peer = find_host(host, &logs, peers)?;
             logs.lines.retain(|line| line.kind != LineKind::Output || line.peer == peer);
+            files.retain(|file| file.peer == peer);
         }
         for line in &mut logs.lines {
             match line.kind {
@@ -40,9 +73,12 @@ impl Run for LogsArgs {
             }
         }
         if self.json.json {
+            for OutputFile { peer, path } in &files {
+                logs.notes.push(format!("the output of {} is in {}", logs.names.of(*peer), path.display()));
+            }
             print_json(&logs);
         } else {
-            print_text(&logs);
+            print_text(&logs, &files).map_err(Failure::Run)?;
         }
         logs.notes.iter().for_each(|note| output::warning(&escape::terminal(note).to_string()));
         Ok(Exit::Success)
@@ -50,8 +86,8 @@ impl Run for LogsArgs {
 }
 
 impl LogsArgs {
-    /// Returns the logs of all peers, and how many peers there are.
-    fn read(&self, context: &Context) -> Result<(Logs, u32), Failure> {
+    /// Returns the logs of all peers, how many peers there are, and their output files.
+    fn read(&self, context: &Context) -> Result<(Logs, u32, Vec<OutputFile>), Failure> {
         let is_latest = self.run == "latest";
         let run = match context.folders.open(&self.run) {
             Err(_) if Gallery::is_file_name(&self.run) => return self.simulate(context),
@@ -68,11 +104,11 @@ impl LogsArgs {
         if file.state != State::Ended {
             logs.notes.push(format!("the last lines may be missing: the run is {}", file.state));
         }
-        Ok((logs, file.peers))
+        Ok((logs, file.peers, OutputFile::all(run.folder(), file.peers)))
     }
 
     /// Runs an experiment file. If that ends with an error, the output up to it is kept.
-    fn simulate(&self, context: &Context) -> Result<(Logs, u32), Failure> {
+    fn simulate(&self, context: &Context) -> Result<(Logs, u32, Vec<OutputFile>), Failure> {
         let workbench = context.workbench()?.open(&self.run)?;
         let file = workbench.describe_run_of(&self.run)?;
         let mut logs = Logs::default();
@@ -81,7 +117,7 @@ impl LogsArgs {
             Err(problem) => logs.notes.push(problem.to_string()),
             Ok(()) => {}
         }
-        Ok((logs, file.peers))
+        Ok((logs, file.peers, Vec::new()))
     }
 }
 
@@ -112,7 +148,7 @@ fn print_json(logs: &Logs) {
     output::json(&json!({ "lines": lines.collect::<Vec<_>>(), "notes": logs.notes }));
 }
 
-fn print_text(logs: &Logs) {
+fn print_text(logs: &Logs, files: &[OutputFile]) -> anyhow::Result<()> {
     let origin = |line: &Line| match line.kind {
         LineKind::Output => logs.names.of(line.peer),
         LineKind::Violation => "violated".into(),
@@ -129,7 +165,11 @@ fn print_text(logs: &Logs) {
             output::line(&if is_output { row } else { output::strong(&row) });
         }
     }
-    if logs.lines.iter().all(|line| line.kind != LineKind::Output) {
+    for file in files {
+        file.print(&logs.names.of(file.peer)).with_context(|| format!("cannot read {}", file.path.display()))?;
+    }
+    if files.is_empty() && logs.lines.iter().all(|line| line.kind != LineKind::Output) {
         output::note("there is no output");
     }
+    Ok(())
 }
