@@ -186,9 +186,9 @@ fn a_killed_process_is_restarted() {
 }
 
 #[test]
-fn replicas_that_are_always_overloaded_accept_no_write() {
+fn replicas_that_are_always_overloaded_answer_no_query() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--overload", "1"]);
-    let reply = Client::to(&store.redis(0)).ask(&["SET", "kept", "no"]);
-    assert!(reply.starts_with('-') && reply.contains("busy"), "{reply}");
+    let server = format!("http://{}", store.http(0));
+    run(folder.path(), ["movies", "--server", &server, "find", "Toy Story"]).expect(1).expect_stderr(&["busy"]);
 }

@@ -51,6 +51,8 @@ pub const CI: &[&str] = &[
     "doctests",
     "lints",
     "page",
+    "python test_asyncio.py::test_a_search_of_the_aiohttp_example",
+    "python test_asyncio.py::test_an_example_passes",
     "python test_server_bugs.py",
     // The rest of `crates/`.
     "rumormill::cli",
