@@ -127,6 +127,10 @@ def vz_wait_for_experiment_end() -> None:
 class VisualDispersy:
     """The reporting methods of VisualDispersy's class of this name. It does not contain Dispersy."""
 
+    def start(self) -> bool:
+        """Returns True, as Dispersy does once it runs. A community opens its own sockets, so nothing needs starting."""
+        return True
+
     def vz_init_server_connection(self, port: int = _DEFAULT_PORT) -> None:
         vz_init_server_connection(port)
 
@@ -170,10 +174,12 @@ def launch(target: str, *words: str) -> None:
     _launched_peerid, port = numbers[0], numbers[-1]
     sys.argv[:] = [file, *words]
     sys.dont_write_bytecode = True
+    # VisualDispersy's own name for the module of these classes.
+    sys.modules["dispersyviz"] = sys.modules[__name__]
     try:
         function = getattr(execute(Path(file).resolve()), name, None)
     except ModuleNotFoundError as error:
-        if error.name not in ("dispersy", "dispersyviz"):
+        if error.name != "dispersy":
             raise
         sys.exit(
             f"{file} imports {error.name}, which needs Python 2; import VisualCommunity and VisualDispersy from "

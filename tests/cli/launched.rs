@@ -189,5 +189,6 @@ fn a_bare_python_file_is_launched_or_told_what_it_lacks() {
     assert_eq!(report["targets"], json!({"a b": {"met": 1, "peers": 1}}));
     launch(&format!("{main} {target}")).expect(1).expect_stderr(&["call vz_init_server_connection"]);
     launch(&format!("import dispersy.community\n{main} pass")).expect(1).expect_stderr(&["needs Python 2"]);
+    launch(&format!("from dispersyviz import VisualDispersy\n{main} assert VisualDispersy().start()")).expect(0);
     launch("def main(): pass").expect(2).expect_stderr(&["visualserverport", "program(...)"]);
 }
