@@ -6,20 +6,33 @@ const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/sy
 
 const INTRODUCTION: &str = "# System calls
 
-This is what [the simulated Linux](linux.md) does with each call of Linux 6.1. A newer call fails with `ENOSYS`.
-The page is generated from [the kernel's table](../crates/kernel/src/linux/calls/rows.rs).
+This is what [the simulated Linux](linux.md) does with each system call of Linux 6.1. A newer call fails with `ENOSYS`.
+The page is generated from [the kernel's table](../../crates/kernel/src/linux/calls/rows.rs).
 ";
 
 const SECTIONS: [(&str, &str); 6] = [
-    ("Whole", "These follow their man pages, within [the limits of the model](linux.md#limits)."),
-    ("Partial", "An operation that is missing is refused, declined or ignored, like the calls below."),
-    ("Native", "These concern only a process's own memory and registers, so the real kernel performs them."),
-    ("Ignored", "These succeed. A run's summary and a failure's explanation name those that were made."),
+    (
+        "Whole",
+        "Fully simulated system calls follow their man pages, within [the limits of the model](linux.md#limits).",
+    ),
+    ("Partial", "Some system calls are simulated in part. Each missing operation is ignored, declined or refused."),
+    (
+        "Native",
+        "Native system calls concern only a process's own memory and registers, so the real kernel performs them.",
+    ),
+    (
+        "Ignored",
+        "Ignored system calls succeed without an effect. A run's summary and a failure's explanation name those that were made.",
+    ),
     (
         "Declined",
-        "These fail as they can on a real machine, so a program takes its fallback. They are named in the same way.",
+        "Declined system calls fail as on a kernel that lacks them, so a program takes its fallback. \
+         A run's summary names them.",
     ),
-    ("Refused", "These end the search with their name and exit code 2, which is neither a bug nor a pass."),
+    (
+        "Refused",
+        "A refused system call ends the search with its name and exit code 2, which is neither a bug nor a pass.",
+    ),
 ];
 
 fn section_and_remark(support: &Support) -> (&'static str, &'static str) {

@@ -10,7 +10,7 @@ use crate::commands::args::{JoinTarget, join_target};
 
 pub(super) const HELP: &str = "\
 SM                      start a single node
-MM [n]                  start nodes until this prompt has n (24), each in its own process
+MM [n]                  start node processes until this prompt has n (net_size, or 24)
 FN [HOST:PORT]          find a ring on this machine, or at an address
 JN [HOST:PORT]          start one more node, in the current ring or a new one
 LN                      make the last node hand over its keys and leave the ring
