@@ -478,9 +478,9 @@ def test_only_hosts_can_be_isolated(experiment):
 def test_an_example_passes_and_repeats_its_digests_in_fresh_processes(tmp_path, monkeypatch, example, checked):
     monkeypatch.chdir(tmp_path)
     with ThreadPoolExecutor(2) as pool:
-        reports = list(pool.map(lambda seed: run(EXAMPLES / example, seed=seed, peers=3), [2, 2, 3]))
+        reports = list(pool.map(lambda seed: run(EXAMPLES / example, seed=seed, peers=3), [2, 2, 3, 3]))
     digests = [report["digest"] for report in reports]
-    assert digests[0] == digests[1] != digests[2]
+    assert digests[0] == digests[1] != digests[2] == digests[3]
     assert checked in reports[0]["checks"]
 
 
