@@ -13,7 +13,7 @@ use super::exhaustive::ExhaustiveArgs;
 use super::interrupt::Interrupt;
 use super::run::{chosen, print_notes};
 use super::search_report::{report, show_shrinking};
-use super::{CommandResult, Context, Exit, Run, output};
+use super::{CommandResult, Context, Run, output};
 
 /// Search many seeds for a bug, then shrink, explain and save the failure
 #[derive(clap::Parser)]
@@ -75,24 +75,13 @@ impl Run for ExploreArgs {
     fn run(self, context: &Context) -> CommandResult {
         let (workbench, order) = (context.workbench()?, chosen(&self.choice)?);
         if !self.exhaustive.exhaustive {
-            let exit = self.search.run(&workbench, &order, self.choice.threads)?;
-            if matches!(exit, Exit::Success) {
-                warn_of_untried_crashes(&workbench, &order);
-            }
-            return Ok(exit);
+            return self.search.run(&workbench, &order, self.choice.threads);
         }
         let SearchArgs { seed, time_budget, failures, json, .. } = self.search;
         workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
         let (seed, threads) = (seed.unwrap_or(1), threads(self.choice.threads));
         let search = Search { seeds: seed..=seed, threads, folder: &failures, all: false };
         self.exhaustive.run(&workbench, &order, (&search, time_budget), json)
-    }
-}
-
-/// A Compose file gets no crashes by default, so its pass says less than a user may think.
-fn warn_of_untried_crashes(workbench: &Workbench, order: &Order) {
-    if workbench.gallery.find(&order.experiment).is_ok_and(|it| it.is_compose_without_crashes(&order.values)) {
-        output::warning("no crashes were tried; add --crashes");
     }
 }
 

@@ -49,6 +49,8 @@ pub enum Behaviour {
     WriteBack,
     /// A busy host stands still before a reading of the clock, and not between that and its result.
     FreshReadings,
+    /// The health checks of a Compose file have Docker's timing, and run throughout.
+    ContinualHealthChecks,
 }
 
 /// The behaviours of one run.

@@ -8,6 +8,7 @@ mod complaint;
 mod exit;
 pub mod fault_points;
 mod file_change;
+pub mod health;
 mod host_command;
 mod note;
 mod payload;

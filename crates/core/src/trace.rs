@@ -123,7 +123,7 @@ pub const COMMAND_SUCCEEDED: &str = "command succeeded";
 /// call, and its text the command's name.
 pub const COMMAND_STARTED: &str = "command started";
 
-/// The name of the note whose value says whether a host has yet to come back from a restart (1), or has (0).
+/// The name of the note whose value says whether a host has yet to recover from the faults (1), or has (0).
 pub const RECOVERING: &str = "recovering";
 
 /// The name of the note with which a program says that the whole system is ready to be tested.

@@ -12,7 +12,7 @@ use starlark_syntax::lexer::{Lexer, Token};
 use crate::gallery::stem;
 use crate::program::{literal, resolved};
 use crate::write::quote;
-use crate::{Experiment, Problem, Program, Values};
+use crate::{Experiment, Problem, Program};
 
 const TEMPLATE: &str = include_str!("compose.star");
 
@@ -45,22 +45,20 @@ impl Program {
 }
 
 impl Experiment {
-    /// Whether this is the default experiment of a Compose file, and these values give it faults but no crashes.
+    /// Whether this is the default experiment of a Compose file.
     #[must_use]
-    pub fn is_compose_without_crashes(&self, chosen: &Values) -> bool {
-        let is_compose = self.path.as_ref().is_some_and(|path| is_file_name(&path.to_string_lossy()));
-        is_compose
-            && self.resolve(chosen).is_ok_and(|setup| {
-                let is_on = |name| setup.parameters.flag(name).unwrap_or(false);
-                is_on("nemesis") && !is_on("crashes") && !is_on("power_cuts")
-            })
+    pub fn is_compose_file(&self) -> bool {
+        self.path.as_ref().is_some_and(|path| is_file_name(&path.to_string_lossy()))
     }
 }
 
 /// Generates the default experiment of a Compose file.
 pub(crate) fn experiment(file: &Path) -> Result<Experiment, Problem> {
     let name = quote(&file.file_name().unwrap_or_default().to_string_lossy());
-    let source = format!("FILE = {name}\nSERVICES = {}\n\n{TEMPLATE}", hosts_of(file, &folder_of(file))?);
+    let source = format!(
+        "FILE = {name}\nSERVICES = {}\nOPTIONS = {{}}\nARGUMENTS = {{}}\n\n{TEMPLATE}",
+        hosts_of(file, &folder_of(file))?
+    );
     Experiment::read(&stem(file), source, Some(file.into()))
 }
 

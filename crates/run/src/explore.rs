@@ -11,7 +11,9 @@ use rumormill_core::explanation::Names;
 use rumormill_core::facts::quotation::without_output;
 use rumormill_core::property::label;
 use rumormill_experiment::{Problem, Problems, ProgramKind};
-use rumormill_sim::search::{self, Case, Cause, Counterexample, Finding, Findings, Inconclusive, Progress};
+use rumormill_sim::search::{
+    self, Case, Cause, Counterexample, Finding, Findings, Inconclusive, Opening, Progress, Table,
+};
 use rumormill_sim::testing::Summary;
 use rumormill_sim::{Report, Settings};
 use rumormill_trace::Violation;
@@ -83,6 +85,12 @@ pub struct Found {
     pub faults_applied: u64,
     /// Statistics on events, branches and coverage.
     pub summary: Summary,
+    /// For a Compose file: what each fault does to each service.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub table: Option<Table>,
+    /// For a Compose file that passes: what that rests on, and what was not checked, in sentences.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub basis: Vec<String>,
     /// Which hosts could not be snapshotted, and why. That has only cost time.
     #[serde(skip)]
     pub snapshot_obstacles: Vec<String>,
@@ -159,6 +167,11 @@ pub enum Step {
         /// The size of the smallest run found that fails in the same way.
         now: Size,
     },
+    /// A row of the [`Table`] was run.
+    Tabled {
+        /// The number of all rows.
+        rows: usize,
+    },
 }
 
 /// A run request that has been validated for a search.
@@ -166,6 +179,8 @@ pub(crate) struct Prepared {
     variants: Variants,
     protocol: Arc<dyn Runnable>,
     checked: Vec<String>,
+    opening: Opening,
+    basis: Vec<String>,
 }
 
 /// Whether a choice of checks only takes some away from the experiment's.
@@ -185,7 +200,17 @@ impl Prepared {
         let first = variants.of_seed(first_seed);
         let protocol = workbench.protocol_of(&first.experiment)?;
         let checked = first.checks(&protocol.properties())?;
-        Ok(Self { variants, protocol, checked })
+        let services = first.experiment.is_compose_file().then(|| protocol.services(&first.setup.parameters));
+        let services = services.unwrap_or_default();
+        let mut opening = Opening { rows: Vec::new(), shares_time: services.has_harness };
+        for (round, fault) in services.rows {
+            let mut order = Order { seed: first_seed, ..first.order.clone() };
+            order.values.insert("fault".into(), fault.clone().into());
+            let row = Resolved::with_protocol(first.experiment.clone(), None, order, &workbench.registry, &*protocol)?;
+            opening.rows.push((round, fault, row.settings()));
+            variants.add(row);
+        }
+        Ok(Self { variants, protocol, checked, opening, basis: services.basis })
     }
 
     /// Saves a counterexample. Returns its experiment file, and a line of code that replays it as a test.
@@ -237,8 +262,8 @@ impl Prepared {
     }
 
     /// Says why a search has checked nothing, if it has not.
-    fn lack_of_checks(&self, summary: &Summary) -> Option<Inconclusive> {
-        if summary.seeds == 0 {
+    fn lack_of_checks(&self, summary: &Summary, table: Option<&Table>) -> Option<Inconclusive> {
+        if summary.seeds == 0 && !table.is_some_and(Table::has_faults) {
             return Some(Inconclusive::without_runs());
         }
         let is_allowed = self.variants.of_seed(0).experiment.allowed_gaps().contains(&search::Gap::NoEvidence);
@@ -262,6 +287,7 @@ impl Prepared {
             .into_iter()
             .fold(search::Search::of(self.subject()?, search.seeds.clone(), settings), search::Search::allow)
             .with_period(self.variants.count())
+            .opening_with(self.opening.clone())
             .threads(search.threads)
             .all_seeds(search.all)
             .guided(effort.is_guided)
@@ -340,6 +366,7 @@ impl Workbench {
         let (was, unshrunk) = (OnceLock::new(), OnceLock::new());
         let report = |step: Progress<'_>| match step {
             Progress::Tried { seed, outcome } => progress(Step::Tried { seed, outcome }),
+            Progress::Tabled { rows } => progress(Step::Tabled { rows }),
             Progress::Shrinking { tries, settings, report } => {
                 unshrunk.get_or_init(|| prepared.save_unshrunk(settings, report, search.folder, self.registry.note));
                 let now = Size::of(settings, report);
@@ -384,8 +411,12 @@ impl Workbench {
         }
         let (summary, mut inconclusive) = (findings.summary, findings.inconclusive);
         if failure.is_none() && nondeterminism.is_none() && !findings.is_cancelled {
-            inconclusive = inconclusive.or_else(|| prepared.lack_of_checks(&summary));
+            inconclusive = inconclusive.or_else(|| prepared.lack_of_checks(&summary, findings.table.as_ref()));
         }
+        if prepared.variants.of_seed(0).experiment.is_compose_file() {
+            inconclusive.iter_mut().for_each(Inconclusive::omit_waiver);
+        }
+        let has_passed = failure.is_none() && nondeterminism.is_none() && inconclusive.is_none();
         let is_storm = inconclusive.as_ref().is_some_and(|why| why.gap == search::Gap::Storm);
         let ends = if is_storm { "violates no_storm" } else { "does not end" };
         let storm = inconclusive.as_mut().and_then(|why| why.run.take()).map(|json| {
@@ -393,6 +424,8 @@ impl Workbench {
         });
         let storm = storm.and_then(|file| file.inspect_err(|problem| unsaved = Some(problem.to_string())).ok());
         Ok(Found {
+            table: findings.table,
+            basis: if has_passed && !findings.is_cancelled { prepared.basis.clone() } else { Vec::new() },
             held: summary.seeds,
             cancelled: findings.is_cancelled,
             failure,

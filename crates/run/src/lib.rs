@@ -31,6 +31,7 @@ mod reorder;
 mod replay;
 pub mod rewind;
 mod saved;
+mod services;
 mod simulate;
 mod speed;
 mod start;
@@ -63,7 +64,9 @@ pub use reorder::{REORDER_WINDOW, ReorderBuffer};
 pub use replay::Replayed;
 pub use replay::settings_of;
 pub use rumormill_experiment::Mode;
-pub use rumormill_sim::search::Cause;
+pub use rumormill_sim::search::{Cause, Cell, Effect, Row, Table};
+#[doc(hidden)]
+pub use services::Services;
 pub use start::StartError;
 pub use sweep::{Measure, Point, RUNS_MAX, RunOfSweep, Sweep, Swept};
 

@@ -159,6 +159,14 @@ impl Resolved {
             order.values.entry("clients".into()).or_insert(0.into());
             setup = experiment.resolve(&order.values)?;
         }
+        if experiment.is_compose_file() {
+            let services = protocol.services(&setup.parameters);
+            if services.is_spared_crashes {
+                order.values.entry("crashes".into()).or_insert(false.into());
+                setup = experiment.resolve(&order.values)?;
+            }
+            setup.stop.time_limit += services.start_allowance;
+        }
         if let Some(saved) = saved {
             let unchanged = saved.parameters.0.clone().into_iter().filter(|(name, _)| !order.values.contains_key(name));
             setup.parameters.0.extend(unchanged);

@@ -54,6 +54,11 @@ impl Variants {
         Self { searched, follows_starts, derived: Mutex::default() }
     }
 
+    /// Adds a variant that no seed has, but whose failure may be saved.
+    pub(super) fn add(&self, variant: Resolved) {
+        self.derived.lock().unwrap_or_else(PoisonError::into_inner).push(variant);
+    }
+
     pub(super) fn count(&self) -> u64 {
         self.searched.len() as u64
     }

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rumormill_core::Rng;
+use rumormill_core::behaviour::Behaviour;
 use rumormill_core::facts::Complaint;
 use rumormill_core::plan::{Fault, FaultKind, Peers, Servers, Timed, Trigger};
 use rumormill_core::rng::mix;
@@ -29,6 +30,7 @@ use final_reads::ActiveFinalReads;
 use nemesis::ActiveNemesis;
 use quiet::Quiet;
 use readiness::Readiness;
+use recovery::Recovery;
 use template::{Closing, Drivers, Template};
 
 mod aims;
@@ -44,6 +46,7 @@ mod nemesis;
 mod outage;
 mod quiet;
 mod readiness;
+mod recovery;
 mod schedulers;
 mod sites;
 mod steer;
@@ -118,6 +121,16 @@ impl Armed {
     }
 }
 
+/// Gives two of three seeds a single victim, each service in its turn. A restart of its neighbour would hide that the
+/// neighbour never reconnects.
+fn victims_of_seed(all: &Peers, seed: u64, peers: u32) -> Peers {
+    let numbers = all.resolve(seed, peers);
+    match (seed - seed / 3).checked_rem(numbers.len() as u64) {
+        Some(turn) if !seed.is_multiple_of(3) => one(numbers[turn as usize]),
+        _ => all.clone(),
+    }
+}
+
 /// Creates a run at time zero, with a director if its plan needs one. The settings must be valid.
 pub(crate) fn start<P: Simulable, F: Layout<P>>(config: P::Config, settings: Settings) -> Engine<P, F> {
     let mut engine = Engine::<P, F>::without_plan(config, settings);
@@ -163,6 +176,7 @@ impl Director {
         let template = servers.as_ref().and_then(|servers| Some(Template::choose(servers.commands.as_ref()?, seed)));
         if let Some(readiness) = &mut readiness {
             readiness.awaits_setup = servers.as_ref().is_some_and(|servers| servers.awaits_setup);
+            readiness.is_compose_file = servers.as_ref().is_some_and(|servers| servers.is_compose_file);
             readiness.first = template.as_ref().and_then(Template::first);
         }
         let mut director = Self {
@@ -197,10 +211,14 @@ impl Director {
             if let Fault::FinalReads(reads) = timed.fault.clone() {
                 let from = nanos(timed.at).max(1);
                 let closing = director.template.clone().map(|template| Closing::new(template, nanos(reads.within)));
+                let watches_health = director.servers.iter().any(|servers| servers.watches_health)
+                    && plan.situation(seed).has(Behaviour::ContinualHealthChecks);
+                let recovery = (closing.is_some() || watches_health).then(|| Recovery::new(reads.within));
                 let mut reads = ActiveFinalReads::new(reads, from, plan.is_adaptive(), seed, peers);
                 reads.declared.extend(director.servers.iter().flat_map(|servers| servers.final_calls.clone()));
                 reads.hosts = director.has_servers().then_some(peers as usize);
                 reads.closing = closing;
+                reads.recovery = recovery;
                 reads.convergence = plan.convergence();
                 director.final_reads = Some(reads);
             } else {
@@ -218,6 +236,9 @@ impl Director {
         match fault {
             Fault::Nemesis(mut nemesis) => {
                 nemesis.kinds.retain(|&kind| !has_sessions || kind != FaultKind::Duplicate);
+                if self.servers.iter().any(|servers| servers.is_compose_file) {
+                    nemesis.peers = victims_of_seed(&nemesis.peers, seed, peers);
+                }
                 let mut nemesis = ActiveNemesis::new(nemesis, nanos(at), seed, peers, has_sessions);
                 nemesis.suspend(from, self.quiet.until);
                 self.nemeses.push(nemesis.aiming(self.servers.as_ref().map(|servers| servers.hazards), seed));
@@ -272,6 +293,10 @@ impl Director {
     /// Returns the interval from the first nemesis's start to the last one's end.
     pub(crate) fn fault_window(&self) -> Option<std::ops::Range<u64>> {
         self.nemeses.iter().map(ActiveNemesis::window).reduce(|a, b| a.start.min(b.start)..a.end.max(b.end))
+    }
+
+    pub(crate) fn recovery(&self) -> Option<&Recovery> {
+        self.final_reads.as_ref()?.recovery.as_ref()
     }
 
     pub(crate) fn has_servers(&self) -> bool {

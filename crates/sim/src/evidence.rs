@@ -20,8 +20,11 @@ mod activity;
 pub(crate) mod assertions;
 pub(crate) mod summary;
 
-const NOTHING_CHECKED: &str = "nothing was checked: no assertion was evaluated, and no test command succeeded. \
-    Add assertions with an Antithesis SDK, a test template in /opt/antithesis/test/v1, or an experiment with a workload";
+const NOTHING_CHECKED: &str = "nothing was checked: no health check or port was judged after the faults, no test \
+    passed, and no assertion was evaluated. Give a service a healthcheck, or name your tests with --test";
+
+/// The start of the line that says how an experiment accepts a gap.
+const WAIVER: &str = "\nIf that is intended, say so: ";
 
 /// Why a search without failures is inconclusive.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,6 +46,12 @@ impl Inconclusive {
     #[must_use]
     pub fn has_checked_nothing(&self) -> bool {
         self.has_checked_nothing
+    }
+
+    /// Leaves out how an experiment accepts the gap, for a user who has written none.
+    #[doc(hidden)]
+    pub fn omit_waiver(&mut self) {
+        self.text.truncate(self.text.rfind(WAIVER).unwrap_or(self.text.len()));
     }
 
     pub(crate) fn nothing_checked() -> Self {
@@ -69,12 +78,7 @@ impl Inconclusive {
 
     pub(crate) fn new(gap: Gap, text: &str) -> Self {
         let allow = format!("allow = [\"{}\"] in the experiment, or Search::allow(Gap::{gap:?})", gap.name());
-        Self {
-            gap,
-            text: format!("{text}.\nIf that is intended, say so: {allow}."),
-            run: None,
-            has_checked_nothing: false,
-        }
+        Self { gap, text: format!("{text}.{WAIVER}{allow}."), run: None, has_checked_nothing: false }
     }
 }
 
@@ -366,7 +370,7 @@ fn idleness(summary: &Summary) -> Option<Inconclusive> {
         return Some(Inconclusive::new(Gap::Idle, &text));
     }
     let Handlers { message, timer, request, .. } = summary.activity.handlers;
-    let cause = if summary.activity.ended_at_zero == summary.seeds {
+    let cause = if summary.seeds > 0 && summary.activity.ended_at_zero == summary.seeds {
         "every run ended at 0 s with timers or messages pending, because all peers were done at their start"
     } else if message + timer + request == 0 {
         "no run got beyond on_start: no message, timer or request was handled"

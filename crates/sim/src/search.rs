@@ -45,6 +45,7 @@ mod planner;
 pub(crate) mod rounds;
 pub(crate) mod sizes;
 pub(crate) mod subject;
+mod table;
 
 pub use budgets::Budgets;
 #[doc(hidden)]
@@ -61,6 +62,9 @@ pub use subject::cargo_test::CargoTest;
 pub(crate) use subject::test_line;
 #[doc(hidden)]
 pub use subject::{Exchange, Identity};
+pub use table::{Cell, Effect, Row, Table};
+#[doc(hidden)]
+pub use table::{Opening, Round};
 
 // Users find the types of all stages here. The search itself uses none of the later stages.
 pub use crate::evidence::{Activity, Assessment, Handlers, Inconclusive, Operations, Runs};
@@ -93,6 +97,7 @@ pub struct Search<'a> {
     pub(crate) tries_all_seeds: bool,
     pub(crate) allowed: Vec<Gap>,
     pub(crate) folder: Option<PathBuf>,
+    pub(crate) opening: Opening,
 }
 
 /// A progress notification from a search.
@@ -124,6 +129,11 @@ pub enum Progress<'a> {
         /// The number of steps to the states that it is expanding.
         depth: u64,
     },
+    /// A row of the [`Table`] was run.
+    Tabled {
+        /// The number of all rows.
+        rows: usize,
+    },
 }
 
 /// The result of a search.
@@ -140,6 +150,9 @@ pub struct Findings {
     pub inconclusive: Option<Inconclusive>,
     /// Whether the search was cancelled.
     pub is_cancelled: bool,
+    /// What each fault does to each service, if the search has begun with that.
+    #[serde(default)]
+    pub table: Option<Table>,
 }
 
 /// A failure of one seed.
@@ -236,6 +249,7 @@ impl<'a> Search<'a> {
             tries_all_seeds: false,
             allowed: Vec::new(),
             folder: None,
+            opening: Opening::default(),
         }
     }
 
@@ -298,6 +312,13 @@ impl<'a> Search<'a> {
     #[must_use]
     pub fn with_period(self, period: u64) -> Self {
         Self { period: Some(period.max(1)), ..self }
+    }
+
+    /// Lets the search begin with the rows of a [`Table`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn opening_with(self, opening: Opening) -> Self {
+        Self { opening, ..self }
     }
 
     pub(crate) fn settings_of(&self, seed: u64) -> Settings {

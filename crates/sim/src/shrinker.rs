@@ -87,12 +87,15 @@ pub(crate) fn confirm(search: &Search<'_>, failed: FailedRun, events: u64, is_ca
         }
         (search.progress)(Progress::Shrinking { tries: 0, settings: &settings, report: &report });
         let active = remove_redundant_recoveries(&mut settings.clone());
+        // A row of the table keeps its fault, and gets no random ones.
+        let is_row = search.opening.rows.iter().any(|(.., row)| row.parameters == settings.parameters);
+        let origin = if is_row { settings.clone() } else { search.settings_of(seed) };
         let mut shrinker = Shrinker {
             search,
             is_cancelled,
             purpose: Purpose::Check,
             property: report.violations.first().map(|violation| violation.property.clone()),
-            adaptive: Settings { parameters: settings.parameters.clone(), ..search.settings_of(seed) },
+            adaptive: Settings { parameters: settings.parameters.clone(), ..origin },
             is_liveness: is_liveness_failure(subject, &settings, &report, is_cancelled),
             best: settings,
             report,

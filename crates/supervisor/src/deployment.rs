@@ -11,8 +11,11 @@ pub(crate) mod nodes;
 mod own_tests;
 pub(crate) mod placeholders;
 pub(crate) mod policy;
+pub(crate) mod probing;
 pub(crate) mod root;
+mod services;
 pub(crate) mod test_templates;
+pub(crate) mod trial;
 pub(crate) mod waits;
 pub(crate) mod workload;
 
@@ -115,14 +118,16 @@ impl Deployment {
         }
         let hazards = Some(Hazards { disk_errors: disk_errors || write_errors, damaged_files, without });
         let has_power_cuts = power_cuts.unwrap_or(true);
-        Ok(Arc::new(Self {
+        let mut deployment = Self {
             workload,
             has_power_cuts,
             hazards,
             has_disk_errors: disk_errors,
             own_tests,
             ..Self::new(hosts, folder, timeout)
-        }))
+        };
+        deployment.await_tasks();
+        Ok(Arc::new(deployment))
     }
 
     /// Returns the programs of a test whose hosts all run this code.
@@ -233,6 +238,9 @@ impl Deployment {
         let hosts =
             (0..names.len()).map(|index| self.host(&names, index, parameters).map_err(|why| wrong("protocol", why)));
         let mut config = Config::new(Arc::clone(self), hosts.collect::<Result<_, _>>()?);
+        config.watches_health = self.watches_health(parameters);
+        config.has_test_load = parameters.flag("test_load").unwrap_or(true);
+        config.stay = parameters.span("stay").unwrap_or(config.stay);
         if let Some(hazards) = &mut config.hazards {
             hazards.damaged_files = parameters.flag("damaged_files").unwrap_or(hazards.damaged_files);
             if hazards.damaged_files && self.numbers(false).len() < 3 {

@@ -386,6 +386,9 @@ impl Machine {
             Some(Ready::Port(port)) => kernel.listens_at(port.get()),
             _ => host.is_client && kernel.awaits_input(),
         };
+        if host.container.is_some() {
+            outcome.ports = kernel.open_ports();
+        }
         outcome.is_busy = kernel.is_busy();
         outcome.may_leave_remains = kernel.may_leave_remains();
         outcome.effects = kernel.take_effects();

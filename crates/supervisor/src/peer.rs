@@ -10,11 +10,13 @@ pub(crate) mod inspect;
 mod launch;
 pub(crate) mod log;
 mod novelty;
+mod recovery;
 mod startup;
 pub(crate) mod tail;
 mod turn;
 
 use std::any::Any;
+use std::ops::Range;
 use std::sync::{Mutex, Weak};
 
 use rumormill_core::behaviour::Behaviour;
@@ -65,6 +67,17 @@ pub struct Supervised {
     pub(crate) started_at: Instant,
     /// The delay before that start.
     pub(crate) restart_delay: Duration,
+    /// How long the command had run when it last ended, and how a process has last failed since that start.
+    pub(crate) ran_for: Duration,
+    pub(crate) last_exit: Option<String>,
+    /// Whether the command has exited with 0 at some time in this life.
+    pub(crate) has_ended_well: bool,
+    /// The ports at which other hosts can connect.
+    pub(crate) ports: Vec<u16>,
+    /// The time that it has to recover, once the faults have ended.
+    pub(crate) calm: Option<Range<Instant>>,
+    is_recovering: bool,
+    alarm: recovery::Alarm,
     commands: actions::Commands,
 
     pub(crate) tail: Tail,
@@ -96,6 +109,13 @@ impl Supervised {
             fate: Fate::default(),
             started_at: Instant::ZERO,
             restart_delay: Duration::ZERO,
+            ran_for: Duration::ZERO,
+            last_exit: None,
+            has_ended_well: false,
+            ports: Vec::new(),
+            calm: None,
+            is_recovering: false,
+            alarm: Default::default(),
             starting: None,
             startup: Default::default(),
             has_rested: false,
@@ -183,13 +203,9 @@ impl Supervised {
     }
 
     fn proceed(&mut self, cx: &mut Context<'_, Self>, next: Next) {
-        let cause = match next {
-            Next::Rest => return,
-            Next::Resume => None,
-            Next::Start(job) => Some(Cause::Job(job)),
-            Next::Kill(purpose) => Some(Cause::KillJobs(vec![purpose])),
-        };
-        self.activate(cx, cause, None);
+        if !matches!(next, Next::Rest) {
+            self.activate(cx, next.into_cause(), None);
+        }
     }
 
     pub(crate) fn order(&mut self, cx: &mut Context<'_, Self>, order: String) {
@@ -228,7 +244,12 @@ impl Protocol for Supervised {
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match timer {
             Timer::Kernel(time) => self.activate(cx, Some(Cause::Input(Input::Time)), Some(time)),
-            Timer::Node(_) | Timer::Recovery(_) => {
+            Timer::Recovery(number) if number != self.alarm.number => {}
+            Timer::Recovery(_) => {
+                self.alarm.time = None;
+                self.run(cx, None);
+            }
+            Timer::Node(_) => {
                 let next = self.ask_roles(|role, host| role.on_timer(host, cx, &timer));
                 self.proceed(cx, next.unwrap_or(Next::Resume));
             }

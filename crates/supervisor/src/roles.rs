@@ -8,6 +8,8 @@ pub(crate) mod container;
 pub(crate) mod hosted;
 pub(crate) mod self_tested;
 pub(crate) mod server;
+pub(crate) mod tester;
+mod watched;
 
 use std::any::Any;
 use std::sync::Arc;
@@ -16,6 +18,7 @@ use rumormill_core::Context;
 use rumormill_kernel::linux::VolumeUpdate;
 use serde_json::Value;
 
+use crate::machine::activation::Cause;
 use crate::machine::job::{Job, JobEnd, Purpose};
 use crate::{Config, Supervised, Timer};
 
@@ -35,7 +38,14 @@ pub(crate) fn cast(config: &Config, number: u32) -> Vec<Box<dyn Role>> {
         None => Box::new(server::Server::default()),
     }];
     if deployment.judge_themselves() {
-        roles.push(Box::new(self_tested::SelfTested::default()));
+        roles.push(Box::new(self_tested::SelfTested));
+    }
+    if declared.has_tests() && deployment.own_tests.trial.is_some() {
+        roles.push(Box::new(tester::Tester::default()));
+    }
+    let is_watched = deployment.judge_themselves() || config.watches_health && declared.from_compose;
+    if is_watched && declared.is_under_test() && !declared.may_die {
+        roles.push(Box::new(watched::Watched::default()));
     }
     if let Some(container) = &declared.container {
         roles.push(Box::new(container::Contained::new(Arc::clone(container))));
@@ -53,6 +63,16 @@ pub enum Next {
     Start(Job),
     /// It kills such commands.
     Kill(Purpose),
+}
+
+impl Next {
+    pub(crate) fn into_cause(self) -> Option<Cause> {
+        match self {
+            Self::Rest | Self::Resume => None,
+            Self::Start(job) => Some(Cause::Job(job)),
+            Self::Kill(purpose) => Some(Cause::KillJobs(vec![purpose])),
+        }
+    }
 }
 
 /// One role of a host, for one life. A method that returns an `Option` leaves the matter to the next role with `None`.
@@ -92,6 +112,16 @@ pub trait Role: Any + Send + Sync {
 
     /// The role of another host has sent a [message](Supervised::message).
     fn on_message(&mut self, host: &mut Supervised, cx: &mut Cx<'_>, line: &str) {}
+
+    /// The programs have nothing to do. Returns a command that is to start or to end now.
+    fn step(&mut self, host: &mut Supervised, cx: &mut Cx<'_>) -> Option<Next> {
+        None
+    }
+
+    /// Whether the faults are over, and the run must go on until the role has its verdict.
+    fn is_recovering(&self) -> bool {
+        false
+    }
 
     /// The faults are over, and so is the time to recover from them.
     fn on_recovery_due(&mut self, host: &mut Supervised, cx: &mut Cx<'_>) {}

@@ -75,6 +75,11 @@ pub enum Symptom {
     EventLimit,
     /// Only its text says more.
     Other,
+    /// A service or its tests do not work again after the faults.
+    Unrecovered {
+        /// The name of its host.
+        service: String,
+    },
 }
 
 /// Why a run can have no verdict.
@@ -169,6 +174,7 @@ impl Symptom {
             (Self::Panic { location: ours, .. }, Self::Panic { location: theirs, .. }) => ours == theirs,
             (Self::Exit { .. }, Self::Exit { .. })
             | (Self::Hang, Self::Hang)
+            | (Self::Unrecovered { .. }, Self::Unrecovered { .. })
             | (Self::EventLimit, Self::EventLimit) => self == other,
             (Self::Anomaly { kind: ours, .. }, Self::Anomaly { kind: theirs, .. }) => ours == theirs,
             (Self::Assertion { name: ours, .. }, Self::Assertion { name: theirs, .. }) => ours == theirs,

@@ -6,3 +6,5 @@ pub const SPLIT_WRITE: &str = "TCP splits a write";
 pub const DISK_FULL: &str = "the disk is full";
 /// The fault point at which a read or an `fsync` fails with `EIO`.
 pub const DISK_ERROR: &str = "the disk fails";
+/// The fault point at which a service of a Compose file takes longer to start than the others.
+pub const LATE_START: &str = "a late start";

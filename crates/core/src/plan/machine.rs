@@ -129,6 +129,10 @@ pub struct Servers {
     pub commands: Option<Vec<super::templates::Command>>,
     /// Whether the plan waits for the note [`SETUP_COMPLETE`](crate::trace::SETUP_COMPLETE).
     pub awaits_setup: bool,
+    /// Whether the final reads wait until the hosts are [well](crate::facts::health).
+    pub watches_health: bool,
+    /// Whether they run in the experiment of a Compose file, which its user cannot edit.
+    pub is_compose_file: bool,
 }
 
 /// The [`Fault::SharedStart`] of one run.

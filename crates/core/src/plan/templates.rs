@@ -6,7 +6,7 @@ pub const KILL_COMMANDS: &str = "kill the test commands";
 /// The request that answers the note [`STOP_FAULTS`](crate::trace::STOP_FAULTS).
 pub const FAULTS_STOPPED: &str = "the faults have stopped";
 
-/// The request that tells a host which [is recovering](crate::trace::RECOVERING) that its time to recover is over.
+/// The request with which the recorded runs of release 0.1.3 end the time to [recover](crate::trace::RECOVERING).
 pub const RECOVERY_IS_DUE: &str = "the time to recover is over";
 
 /// An executable of a template, on one host.

@@ -20,6 +20,12 @@ impl Kernel {
         self.network.listens_at(port)
     }
 
+    /// Returns the sorted TCP ports at which other hosts can connect.
+    #[must_use]
+    pub fn open_ports(&self) -> Vec<u16> {
+        self.network.open_ports()
+    }
+
     /// Whether a thread is blocked in a read of its standard input.
     #[must_use]
     pub fn awaits_input(&self) -> bool {

@@ -12,6 +12,13 @@ impl Network {
         addresses.any(|local| local.port() == port && (self.hosts == 1 || !local.ip().is_loopback()))
     }
 
+    /// Returns the sorted ports at which other hosts can connect.
+    pub(crate) fn open_ports(&self) -> Vec<u16> {
+        let listeners = self.sockets.values().filter(|socket| matches!(socket.kind, Kind::Listener { .. }));
+        let reachable = listeners.filter_map(|socket| socket.local).filter(|local| !local.ip().is_loopback());
+        std::collections::BTreeSet::from_iter(reachable.map(|local| local.port())).into_iter().collect()
+    }
+
     /// Returns a socket's local and remote address.
     pub(crate) fn ends(&self, id: SocketId) -> [Option<SocketAddr>; 2] {
         self.sockets.get(&id).map_or([None; 2], |socket| [socket.local, socket.remote])

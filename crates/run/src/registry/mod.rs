@@ -161,6 +161,13 @@ pub trait Runnable: Send + Sync {
         Vec::new()
     }
 
+    /// Returns what the search of a Compose file needs to know of its services.
+    #[doc(hidden)]
+    fn services(&self, parameters: &Parameters) -> crate::Services {
+        let _ = parameters;
+        crate::Services::default()
+    }
+
     /// Whether this is an external program that cannot generate client operations.
     fn lacks_workload(&self, parameters: &Parameters) -> bool {
         let _ = parameters;

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
 use rumormill_core::chart::Chart;
-use rumormill_core::plan::{Fault, FileSystemModel, FinalReads, Plan};
+use rumormill_core::plan::{Fault, FileSystemModel, FinalReads, Plan, SharedStart};
 use rumormill_core::property::Property;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Duration, ParameterError, Parameters, Wire};
@@ -19,9 +19,9 @@ use rumormill_sim::search::{Subject, shell_word};
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
 use rumormill_supervisor::{
-    Config, Deployment, Environment, Message, Seen, Supervised, await_last_entry, await_ready, inquire, share_start,
+    Config, Deployment, Environment, Message, Supervised, await_last_entry, await_ready, inquire, share_start,
 };
-use serde_json::json;
+use serde_json::{Map, Value, json};
 
 use super::{BoxedSink, Checked, PropertyLine, Runnable, SimulateError, Simulated, checks};
 use crate::rewind::{Rewind, rerunning};
@@ -31,10 +31,6 @@ const HASHES: &str = "hashes";
 
 /// The argument in which it has the variables that its programs inherited.
 const INHERITED: &str = "inherited";
-
-/// The arguments that a trial run fills in.
-const MUST_REACH: &str = "must_reach";
-const SETUP_COMPLETE: &str = "setup_complete";
 
 /// The approximate memory use of a small program.
 const STATE_BYTES: usize = 10 << 20;
@@ -87,10 +83,10 @@ pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str))
     };
     let mut environment = Environment::current();
     let mut programs = read(&program, &environment)?;
-    if programs.needs_trial() {
-        let seen = try_out(&program, &programs, note);
-        program.arguments.entry(MUST_REACH).or_insert(json!(seen.checks));
-        program.arguments.insert(SETUP_COMPLETE.into(), seen.has_reported_setup.into());
+    // A saved failure has all that its release has learned from trials.
+    while programs.needs_trial() && saved_hashes.is_null() {
+        let learned = try_out(&program, &programs, note);
+        program.arguments.extend(learned);
         programs = read(&program, &environment)?;
     }
     if !programs.inherits() {
@@ -123,13 +119,16 @@ pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str))
 }
 
 /// A command loads its experiment several times. The trial runs again only if the services or their files have changed.
-fn try_out(program: &Program, programs: &Arc<Deployment>, note: fn(&str)) -> Seen {
-    static TRIALS: Mutex<BTreeMap<String, Seen>> = Mutex::new(BTreeMap::new());
+fn try_out(program: &Program, programs: &Arc<Deployment>, note: fn(&str)) -> Map<String, Value> {
+    static TRIALS: Mutex<BTreeMap<String, Map<String, Value>>> = Mutex::new(BTreeMap::new());
     let inputs = json!([program.arguments, programs.hashes()]).to_string();
     let mut trials = TRIALS.lock().unwrap_or_else(PoisonError::into_inner);
     let run = || {
-        note("running the services once without faults, to find their checks");
-        programs.try_out()
+        note(match program.arguments.contains_key("trial") {
+            false => "running the services once without faults, to see what they do",
+            true => "running the tests without faults, to see whether they can repeat",
+        });
+        programs.arguments_from_trial()
     };
     trials.entry(inputs).or_insert_with(run).clone()
 }
@@ -175,6 +174,16 @@ impl Runnable for Entry {
         self.programs.aim(plan);
     }
 
+    fn services(&self, parameters: &Parameters) -> crate::Services {
+        crate::Services {
+            rows: self.programs.rows(parameters),
+            has_harness: !self.programs.is_plain(),
+            is_spared_crashes: self.programs.is_spared_crashes(),
+            start_allowance: self.programs.start_allowance(),
+            basis: self.programs.basis(parameters),
+        }
+    }
+
     fn is_eventual(&self) -> bool {
         self.programs.is_eventual()
     }
@@ -183,6 +192,11 @@ impl Runnable for Entry {
         let recovery_time = self.programs.needs_final_reads().then_some(FinalReads::WITHIN);
         plan.add_machine_defaults(FileSystemModel::Default, recovery_time);
         share_start(plan);
+        // The faults alone tell the seeds of such services apart.
+        if self.programs.is_plain() && plan.shared_start(0).is_none() {
+            let fault = Fault::SharedStart { until: Duration::ZERO, seeds: SharedStart::SEEDS };
+            *plan = std::mem::take(plan).with_fault(Duration::ZERO, fault);
+        }
         if self.programs.has_readiness() {
             plan.mix_first_starts();
             await_ready(plan, self.program.host_names().len() as u32);

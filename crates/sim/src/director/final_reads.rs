@@ -17,6 +17,7 @@ use rumormill_core::{Duration, Rng};
 
 use super::answers::Answers;
 use super::goals::{self, Goal};
+use super::recovery::Recovery;
 use super::template::Closing;
 use crate::event::Observed;
 use crate::steering::{RunView, one};
@@ -50,6 +51,8 @@ pub(super) struct ActiveFinalReads {
     pub(super) convergence: Option<Duration>,
     /// What takes the place of the reads in a run of a test template.
     pub(super) closing: Option<Closing>,
+    /// What follows that, or else precedes the reads, if the hosts watch their health.
+    pub(super) recovery: Option<Recovery>,
     /// Those of `peers` that have declared themselves clients of the service.
     clients: BTreeMap<u32, Client>,
     /// Whether the reads wait for the other entries of an adaptive plan. In a concrete plan they keep their time.
@@ -106,6 +109,7 @@ impl ActiveFinalReads {
             declared: Vec::new(),
             hosts: None,
             closing: None,
+            recovery: None,
             convergence: None,
             clients: BTreeMap::new(),
             plan,
@@ -155,6 +159,7 @@ impl ActiveFinalReads {
     }
 
     pub(super) fn noted(&mut self, time: u64, peer: u32, note: &Observed) {
+        self.recovery.iter_mut().for_each(|recovery| recovery.noted(time, peer, note));
         if let Some(closing) = &mut self.closing {
             return closing.noted(peer, note);
         }
@@ -223,8 +228,11 @@ impl ActiveFinalReads {
             self.has_begun = true;
             output.begins = Some(Fault::FinalReads(self.plan.clone()));
         }
-        if let Some(closing) = &mut self.closing {
-            self.due = closing.wake(time, run_view, &mut output.entries);
+        let entries = &mut output.entries;
+        let due = self.closing.as_mut().and_then(|closing| closing.wake(time, run_view, entries));
+        let due = due.or_else(|| self.recovery.as_mut()?.wake(time, run_view, entries));
+        if due.is_some() || self.closing.is_some() {
+            self.due = due;
             output.entries.extend(self.due.is_none().then_some(Fault::Wait));
             return output;
         }

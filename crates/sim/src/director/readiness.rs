@@ -30,6 +30,7 @@ pub(crate) struct Readiness {
     starting: BTreeMap<u32, Starting>,
     /// Whether some program has yet to say that the whole system is ready.
     pub(super) awaits_setup: bool,
+    pub(super) is_compose_file: bool,
     /// The first command of a test template, until it starts.
     pub(super) first: Option<Command>,
     time_limit: Duration,
@@ -62,6 +63,7 @@ impl Readiness {
             held,
             starting: starting.collect(),
             awaits_setup: false,
+            is_compose_file: false,
             first: None,
             time_limit,
             deadline: Some(nanos(time_limit)),
@@ -116,10 +118,11 @@ impl Readiness {
     pub(super) fn overrun(&self, delay: Duration) -> Option<String> {
         let end = self.held.iter().map(Timed::end).filter(|end| *end <= self.time_limit).max()? + delay;
         let [ready, end_text, limit] = [self.from + delay, end, self.time_limit].map(span);
+        let how = self.how_to_wait();
         (end > self.time_limit).then(|| {
             format!(
                 "the hosts were ready at {ready}, so the plan lasts until {end_text}. Raise the time limit of \
-                 {limit}, with `stop` in the experiment"
+                 {limit}, with {how}"
             )
         })
     }
@@ -129,12 +132,19 @@ impl Readiness {
         self.deadline.take_if(|deadline| *deadline <= time).map(|_| self.timeout())
     }
 
+    fn how_to_wait(&self) -> &'static str {
+        if self.is_compose_file { "--start-within" } else { "stop = targets_met(within = ..)" }
+    }
+
     fn timeout(&self) -> String {
+        let how = self.how_to_wait();
         let limit = span(self.time_limit);
         if self.starting.is_empty() && self.awaits_setup {
+            let instead =
+                if self.is_compose_file { "raise --start-within" } else { "write servers(.., setup_complete = False)" };
             return format!(
                 "all hosts have started, but after {limit} no program has reported setup_complete. Report it from an \
-                 entry point, or write an experiment with servers(.., setup_complete = False)"
+                 entry point, or {instead}"
             );
         }
         let Some(Starting { obstacle, last_lines }) = self.starting.values().find(|host| !host.obstacle.is_empty())
@@ -144,8 +154,7 @@ impl Readiness {
         let lines: String = last_lines.iter().map(|line| format!("\n    {}", escape::terminal(line))).collect();
         let log = if lines.is_empty() { "It has printed nothing".into() } else { format!("Its last lines:{lines}") };
         format!(
-            "a host never got ready: after {limit}, {obstacle}. If it is only slow, raise the time limit with \
-             stop = targets_met(within = ..). {log}"
+            "a host never got ready: after {limit}, {obstacle}. If it is only slow, raise the time limit with {how}. {log}"
         )
     }
 }

@@ -6,7 +6,7 @@ use rumormill_core::coverage::Probe;
 use crate::evidence::{self, Summary, Witnessed};
 use crate::search::corpus::Corpus;
 use crate::search::part::{Failed, Part};
-use crate::search::{Finding, Findings, Search};
+use crate::search::{Finding, Findings, Search, Table};
 use crate::shrinker;
 
 pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() -> bool) -> Findings {
@@ -16,6 +16,7 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
     let mut corpus = Corpus::default();
     let mut failure = None;
     let mut causes = Vec::new();
+    let mut table = None;
     while (failure.is_none() || search.tries_all_seeds)
         && let Some(part) = parts.next()
     {
@@ -25,6 +26,7 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
         corpus.absorb(part.covered);
         part.causes.into_iter().for_each(|cause| cause.add_to(&mut causes));
         failure = failure.or(part.failure);
+        table = table.or(part.table);
     }
     let all = search.subject.names();
     let recovers = Some(RECOVERS).filter(|name| witnessed.is_known(name) && !all.contains(name));
@@ -32,7 +34,7 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
         all.iter().copied().chain(recovers).partition(|name| witnessed.is_seen(name));
     // If the protocol has its own properties, the built-in ones do not count as evidence.
     let names = if search.subject.own.is_empty() { &all } else { &search.subject.own };
-    let has_runs = summary.seeds > 0 || witnessed.stuck.count > 0;
+    let has_runs = summary.seeds > 0 || witnessed.stuck.count > 0 || table.as_ref().is_some_and(Table::has_faults);
     let inconclusive = (failure.is_none() && has_runs).then(|| {
         let mut gaps = evidence::find_gaps(names, &summary, &witnessed).into_iter();
         witnessed.stuck.gap().or_else(|| gaps.find(|why| !search.allowed.contains(&why.gap)))
@@ -54,5 +56,12 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
         Failed::Nondeterminism { seed, text } => Finding::Nondeterminism { seed, text },
         Failed::Invalid { seed, text } | Failed::Stuck { seed, text, .. } => Finding::Invalid { seed, text },
     });
-    Findings { summary, finding, causes, inconclusive: inconclusive.flatten(), is_cancelled: search.is_cancelled() }
+    Findings {
+        summary,
+        finding,
+        causes,
+        inconclusive: inconclusive.flatten(),
+        is_cancelled: search.is_cancelled(),
+        table,
+    }
 }

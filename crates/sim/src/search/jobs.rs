@@ -18,6 +18,7 @@ use super::corpus::{Path, Reseeding};
 use super::liveness::without_faults;
 use super::part::Failed;
 use super::subject::{Purpose, advance, advance_within, guarded, reason};
+use super::table::Observation;
 use super::{Case, Fork, Search, Subject};
 use crate::determinism::RERUN_EVERY;
 use crate::director::{Chosen, Director, Lone, Style, Survey, Surveyed};
@@ -73,12 +74,18 @@ pub(crate) enum Job {
         rng: Rng,
         events: u64,
     },
+    /// Runs a row of the table.
+    Row {
+        seed: u64,
+        index: usize,
+    },
 }
 
 impl Job {
     pub(crate) fn seed(&self) -> u64 {
         match self {
             Self::Seed(seed) | Self::Audit(seed) | Self::Restyled { seed, .. } | Self::Strike { seed, .. } => *seed,
+            Self::Row { seed, .. } => *seed,
             Self::Branches { path, .. } => path.seed,
         }
     }
@@ -108,6 +115,7 @@ pub(crate) struct JobOutput {
     has_cut_suspect: bool,
     /// Whether the process of a branch has died.
     pub(crate) is_incomplete: bool,
+    pub(crate) row: Option<Observation>,
 }
 
 impl JobOutput {
@@ -217,6 +225,7 @@ impl Worker<'_> {
         let mut output = JobOutput::default();
         let result = guarded(|| match job {
             &Job::Seed(seed) => self.run_seed(seed, &mut output),
+            &Job::Row { index, .. } => self.run_row(index, &mut output),
             &Job::Audit(seed) => self.audit(seed, &mut output),
             &Job::Restyled { seed, style, variant, events_max } => {
                 self.run_restyled(seed, style, variant, events_max, &mut output)
@@ -237,6 +246,25 @@ impl Worker<'_> {
         output.runs.push((Path { seed, peers: settings.peers, reseedings: Vec::new() }, take_hits(&mut run), window));
         output.crash_points = take_crash_points(&mut run);
         output.lone_faults = Director::of(&run).map(Director::lone_faults).unwrap_or_default();
+        Ok(())
+    }
+
+    fn run_row(&self, index: usize, output: &mut JobOutput) -> Result<(), String> {
+        let rows = &self.search.opening.rows;
+        let (.., settings) = &rows[index];
+        let mut run = self.search.subject.start(settings, Purpose::Search)?;
+        run.shards[0].activity = Some(Box::default());
+        if advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over).is_none() {
+            self.cut_short(&run, output);
+            return Ok(());
+        }
+        output.witnessed.add(&*run);
+        output.row = Observation::of(index, &run);
+        match run.scheduler.ended {
+            Some(Outcome::Completed) => output.totals = Summary { seeds: 0, ..totals_of(&*run) },
+            _ => output.failure = Some(Failed::of(&self.search.subject, &run, None)),
+        }
+        (self.search.progress)(super::Progress::Tabled { rows: rows.len() });
         Ok(())
     }
 

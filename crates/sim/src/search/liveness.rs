@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use rumormill_core::facts::Symptom;
 use rumormill_core::plan::Conditions;
 use rumormill_core::{Instant, Outcome};
 
@@ -35,6 +36,9 @@ pub(crate) fn is_liveness_failure(
     report: &Report,
     is_cancelled: &dyn Fn() -> bool,
 ) -> bool {
+    if let Symptom::Unrecovered { .. } = report.symptom() {
+        return true;
+    }
     let Some(violation) = report.violations.first().filter(|violation| violation.event.is_none()) else {
         return report.outcome == Outcome::TimeLimit;
     };

@@ -25,6 +25,8 @@ pub struct Part {
     pub(crate) covered: Covered,
     pub(crate) failure: Option<Failed>,
     pub(crate) causes: Vec<Cause>,
+    #[serde(default)]
+    pub(crate) table: Option<super::Table>,
 }
 
 impl Part {
@@ -144,7 +146,7 @@ fn location_of(symptom: &Symptom) -> Option<String> {
         Symptom::Panic { location, .. } | Symptom::Exit { reported_at: Some(location), .. } => Some(location.clone()),
         Symptom::Exit { status: ExitStatus::Code(code), .. } => Some(format!("exit code {code}")),
         Symptom::Exit { status, .. } => status.crash_signal().map(String::from),
-        Symptom::Assertion { name, .. } => Some(name.clone()),
+        Symptom::Assertion { name, .. } | Symptom::Unrecovered { service: name } => Some(name.clone()),
         _ => None,
     }
 }

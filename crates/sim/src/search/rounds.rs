@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rumormill_core::Duration;
 
 use super::jobs::{Job, JobOutput, Worker};
-use super::part::Part;
+use super::part::{Failed, Part};
 use super::planner::Planner;
-use super::{Progress, Search};
+use super::{Progress, Round, Search, Table};
 use crate::evidence::{Summary, Witnessed};
 use crate::explore::{Step, explore_by};
 use crate::{SeedResult, catch_panic};
@@ -22,6 +22,8 @@ pub(crate) fn deadline(search: &Search<'_>, budget: Option<Duration>) -> impl Fn
 
 pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>) -> Part {
     let is_over = deadline(search, search.time_budget);
+    // Of the parts of a search, only the first has the table.
+    let has_table = seeds.start() == search.seeds.start() && !search.opening.rows.is_empty();
     let mut planner = Planner::new(search, seeds);
     let mut summary = Summary::default();
     let mut witnessed = Witnessed::default();
@@ -29,6 +31,14 @@ pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>) -> Part {
     let mut failure = None;
     let mut may_interleave = true;
     let mut false_suspects = Vec::new();
+    let mut rows = Vec::new();
+    for mut output in if has_table { run_rows(search) } else { Vec::new() } {
+        summary.add(&mut output.totals);
+        witnessed.merge(output.witnessed);
+        rows.extend(output.row);
+        failure = failure.or(output.failure);
+    }
+    let table = has_table.then(|| Table::of(&search.opening, *search.seeds.start(), &rows));
     while (failure.is_none() || search.tries_all_seeds)
         && !is_over()
         && let Some(jobs) = planner.next_round(summary.seeds)
@@ -45,8 +55,30 @@ pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>) -> Part {
         false_suspects.sort_unstable();
         false_suspects.dedup();
     }
+    if causes.is_empty() {
+        causes.extend(failure.as_ref().map(Failed::cause));
+    }
     let totals = summary.totals().map(|count| *count);
-    Part { totals, activity: summary.activity, witnessed, covered: planner.corpus.covered(), failure, causes }
+    Part { totals, activity: summary.activity, witnessed, covered: planner.corpus.covered(), failure, causes, table }
+}
+
+/// Runs the rows of the table. Those of single services all run, also after a failure.
+fn run_rows(search: &Search<'_>) -> Vec<JobOutput> {
+    let shares = if search.opening.shares_time { 2 } else { 1 };
+    let is_over = deadline(search, search.time_budget.map(|budget| budget / shares));
+    let worker = Worker { search, is_over: &is_over, false_suspects: &[], fork: None };
+    let seed = *search.seeds.start();
+    let mut outputs: Vec<JobOutput> = Vec::new();
+    for round in [Round::Calm, Round::Brief, Round::Long, Round::Pairs] {
+        let needs_passes = round == Round::Brief || round == Round::Pairs && !search.tries_all_seeds;
+        if needs_passes && outputs.iter().any(|output| output.failure.is_some()) {
+            break;
+        }
+        let rows = search.opening.rows.iter().enumerate().filter(|(_, (its_round, ..))| *its_round == round);
+        let jobs = Vec::from_iter(rows.map(|(index, _)| Job::Row { seed, index }));
+        outputs.extend(run_jobs(&worker, &jobs, &mut false));
+    }
+    outputs
 }
 
 /// Runs jobs in parallel and returns their results in order. Stops at the first failure unless `tries_all_seeds`.
@@ -67,7 +99,8 @@ fn run_jobs(worker: &Worker<'_>, jobs: &[Job], may_interleave: &mut bool) -> Vec
         }
         let seed = jobs[index].seed();
         let output = worker.run_job(&jobs[index]);
-        let stops = output.failure.is_some() && (is_interleaved || !search.tries_all_seeds);
+        let goes_on = search.tries_all_seeds || matches!(jobs[index], Job::Row { .. });
+        let stops = output.failure.is_some() && (is_interleaved || !goes_on);
         if stops && is_interleaved {
             has_failed[index].store(true, Ordering::Relaxed);
         } else {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use rumormill_core::assertions::ASSERTION;
 use rumormill_core::facts::Site;
+use rumormill_core::facts::health::{HEALTH, TESTS};
 use rumormill_core::plan::{SiteSet, Situation, Strike};
 use rumormill_core::trace::{
     CLIENT, COMMAND_STARTED, COMMAND_SUCCEEDED, COMPLETED, GAVE_UP, Kind, LABEL, OMITTED, POSITION, PROGRAM, RANGES,
@@ -149,7 +150,7 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
                 ..
             } if RECORDING => None,
             Observation::Published {
-                name: ASSERTION | COMMAND_STARTED | RECOVERING | SETUP_COMPLETE | STOP_FAULTS,
+                name: ASSERTION | COMMAND_STARTED | HEALTH | TESTS | RECOVERING | SETUP_COMPLETE | STOP_FAULTS,
                 ..
             } if RECORDING => None,
             Observation::Published { .. } => Some(Kind::Note),

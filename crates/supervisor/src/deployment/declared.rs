@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 use std::num::NonZero;
 use std::sync::Arc;
-use std::time::Duration;
 
 use rumormill_kernel::linux::{DISK_BYTES, Privileges};
 use serde::Deserialize;
@@ -13,15 +12,13 @@ use super::accounts;
 use super::container::{Container, DeclaredMount};
 use super::copies::Copies;
 use super::policy::{Policy, Restart};
+use super::probing::{HealthCheck, Probing};
+use super::trial::Trial;
 
 const HOSTS_MAX: usize = 200;
 
 /// The sizes that a disk can have. The simulator keeps what is on it in memory.
 const DISK_SIZES: std::ops::RangeInclusive<u64> = 1 << 20..=1 << 40;
-
-/// Docker's defaults for a health check. Its interval is the one for a container that starts, and also our longest.
-const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The arguments of `servers(..)`.
 #[derive(Deserialize)]
@@ -39,8 +36,11 @@ pub(crate) struct Servers {
     pub setup_complete: Option<bool>,
     #[serde(default)]
     pub skip_assertions: Vec<String>,
-    #[serde(default)]
-    pub must_reach: Vec<String>,
+    pub must_reach: Option<Vec<String>>,
+    pub health_checks: Option<bool>,
+    pub trial: Option<Trial>,
+    /// Set in the experiment of a Compose file: the names of the options that the file chooses.
+    pub compose_options: Option<Vec<String>>,
 }
 
 /// The arguments of `host(..)`.
@@ -58,6 +58,9 @@ pub(crate) struct Declared {
     pub files: BTreeMap<String, File>,
     pub environment: BTreeMap<String, String>,
     pub client: bool,
+    pub test: Test,
+    /// Whether its health check asks for a role, and so counts only at its first start.
+    pub role_check: bool,
     pub restart: Restart,
     pub may_die: bool,
     pub may_abort: bool,
@@ -107,30 +110,19 @@ pub(crate) enum Ready {
     Exit,
 }
 
-/// What differs from the image's health check.
-#[derive(Clone, Default, Hash, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub(crate) struct HealthCheck {
-    command: Option<Vec<String>>,
-    #[serde(deserialize_with = "seconds")]
-    interval: Option<Duration>,
-    #[serde(deserialize_with = "seconds")]
-    timeout: Option<Duration>,
+/// The team's tests that a host runs.
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "test must be True, or a command as a list")]
+pub(crate) enum Test {
+    /// Whether its own command is such tests.
+    Own(bool),
+    Command(Vec<String>),
 }
 
-/// As for Docker, zero is the default.
-fn seconds<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Duration>, D::Error> {
-    let time = Duration::try_from_secs_f64(f64::deserialize(deserializer)?).map_err(serde::de::Error::custom)?;
-    Ok(Some(time).filter(|time| !time.is_zero()))
-}
-
-/// How a health check is made.
-#[derive(Clone, Copy, Hash)]
-pub(crate) struct Probing {
-    pub interval: Duration,
-    pub timeout: Duration,
-    /// Whether an exit with 0 counts too. A task can have the image of a server, and so its health check.
-    pub may_exit: bool,
+impl Default for Test {
+    fn default() -> Self {
+        Self::Own(false)
+    }
 }
 
 #[derive(Deserialize)]
@@ -166,6 +158,7 @@ impl Servers {
         let tasks: Vec<String> = self.hosts.iter().flat_map(|host| host.after_exit.clone()).collect();
         for host in &mut self.hosts {
             host.ready = match host.ready.take() {
+                _ if host.only_runs_tests() => None,
                 _ if tasks.contains(&host.name) => Some(Ready::Exit),
                 None | Some(Ready::OfImage(true)) => {
                     host.health_check(HealthCheck::default(), !awaited.contains(&host.name))
@@ -219,26 +212,32 @@ impl Servers {
 impl Declared {
     /// Whether a nemesis hits it by default, and clients wait for it.
     pub fn is_under_test(&self) -> bool {
-        !self.client
+        !self.client && !self.only_runs_tests()
+    }
+
+    pub fn has_tests(&self) -> bool {
+        !matches!(self.test, Test::Own(false))
+    }
+
+    pub fn only_runs_tests(&self) -> bool {
+        matches!(self.test, Test::Own(true))
     }
 
     /// Returns which ends of its processes fail the run. That is judged before any role is asked.
     pub fn policy(&self, is_own_judge: bool) -> Policy {
-        Policy { restart: self.restart, may_die: self.may_die, may_abort: self.may_abort, is_own_judge }
+        Policy {
+            restart: self.restart,
+            may_die: self.may_die,
+            may_abort: self.may_abort,
+            is_own_judge,
+            defers_errors: false,
+        }
     }
 
     fn health_check(&mut self, check: HealthCheck, may_exit: bool) -> Option<Ready> {
-        let of_image = self
-            .container
-            .as_ref()
-            .and_then(|container| container.image.config.health_check.clone())
-            .unwrap_or_default();
-        let command = Some(check.command.unwrap_or(of_image.command)).filter(|command| !command.is_empty())?;
-        self.probing = Some(Probing {
-            interval: check.interval.or(of_image.interval).unwrap_or(CHECK_INTERVAL).min(CHECK_INTERVAL),
-            timeout: check.timeout.or(of_image.timeout).unwrap_or(CHECK_TIMEOUT).min(CHECK_TIMEOUT),
-            may_exit,
-        });
+        let image = self.container.as_ref().map(|container| &*container.image);
+        let (command, probing) = check.complete(image, may_exit)?;
+        self.probing = Some(probing);
         Some(Ready::Command(command))
     }
 
@@ -325,6 +324,8 @@ impl Declared {
             Err(format!("{name} cannot have the address {address}; choose a free one, such as 172.20.0.5"))
         } else if needs_image && self.image.is_none() {
             Err(format!("{name} needs an image for entrypoint, working_dir, groups, stop_signal or mounts"))
+        } else if self.has_tests() && !self.from_compose {
+            Err(format!("{name} is no service of a Compose file, so it cannot have `test`; use run_command(..)"))
         } else if self.command.is_empty() && self.image.is_none() {
             Err(format!("the command of {name} is empty"))
         } else if self.commands().skip(1).any(Vec::is_empty) {

@@ -12,9 +12,10 @@ use rumormill_kernel::net::Addresses;
 
 use super::container::Container;
 use super::copies::Copies;
-use super::declared::{Declared, File, Probing, Ready};
+use super::declared::{Declared, File, Ready};
 use super::placeholders::Placeholders;
 use super::policy::Policy;
+use super::probing::Probing;
 use super::root::Root;
 use super::{Deployment, accounts, etc};
 use crate::machine::sdk;

@@ -1,21 +1,14 @@
 //! The tests that a project brings along, and what they mean for a plan.
 
-use std::sync::Arc;
+use std::sync::OnceLock;
 
+use rumormill_core::Duration;
 use rumormill_core::plan::templates::Command;
-use rumormill_core::plan::{Fault, FaultKind, FileSystemModel, Peers, Plan};
-use rumormill_core::{Duration, Instant, Value};
-use rumormill_sim::{Checks, Settings, Simulation, StopRule};
+use rumormill_core::plan::{Fault, FaultKind, Peers, Plan};
 
 use super::declared::{Declared, Ready, Servers};
+use super::trial::Trial;
 use super::{Deployment, test_templates};
-use crate::{Seen, Supervised, await_ready};
-
-const TRIAL_STEP: Duration = Duration::from_millis(100);
-
-/// A trial run goes on while it is within one of these limits of steps and events. So only an idle one gets long.
-const TRIAL_LIMITS: [(u32, u64); 2] = [(600, 20_000), (TRIAL_STEPS, 2_000)];
-const TRIAL_STEPS: u32 = 6_000;
 
 #[derive(Default)]
 pub(crate) struct OwnTests {
@@ -25,9 +18,17 @@ pub(crate) struct OwnTests {
     /// The messages of the assertions that do not count.
     pub skipped: Vec<String>,
     /// The names of the checks that some run must get to.
-    pub must_reach: Vec<String>,
+    pub must_reach: Option<Vec<String>>,
     /// Whether only assertions and commands can show that the programs are right.
     pub needs_checks: bool,
+    /// Whether only a trial can tell if a program reports `setup_complete`.
+    pub guesses_setup: bool,
+    pub watches_health: bool,
+    pub trial: Option<Trial>,
+    /// See [`Servers::compose_options`].
+    pub compose_options: Option<Vec<String>>,
+    /// See [`Deployment::turn_to_fail`].
+    pub turns: OnceLock<Vec<Duration>>,
     warnings: Vec<String>,
 }
 
@@ -41,8 +42,14 @@ impl OwnTests {
         if servers.workload.is_some() && !std::mem::take(&mut commands).is_empty() {
             warnings.push("the test templates do not run, since the experiment has a workload".into());
         }
-        let needs_checks = servers.workload.is_none() && servers.hosts.iter().any(|host| host.from_compose);
+        let has_services = servers.hosts.iter().any(|host| host.from_compose);
+        let needs_checks = servers.workload.is_none() && has_services;
         Ok(Self {
+            guesses_setup: servers.setup_complete.is_none() && (needs_checks || awaits_setup.is_some()),
+            watches_health: has_services && servers.health_checks != Some(false),
+            trial: servers.trial.clone(),
+            compose_options: servers.compose_options.clone(),
+            turns: OnceLock::new(),
             commands,
             awaits_setup,
             skipped: servers.skip_assertions.clone(),
@@ -73,6 +80,7 @@ impl Deployment {
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = self.own_tests.warnings.clone();
+        warnings.extend(self.remarks_on_tests());
         let spared = (1..).zip(&self.declared).filter(|(number, host)| self.only_tests(*number, host));
         let spared = Vec::from_iter(
             spared.filter(|(number, _)| !self.victims(true).contains(number)).map(|(_, host)| host.name.as_str()),
@@ -95,7 +103,7 @@ impl Deployment {
     }
 
     /// Returns the hosts that a nemesis hits by default.
-    fn victims(&self, may_crash: bool) -> Vec<u32> {
+    pub(super) fn victims(&self, may_crash: bool) -> Vec<u32> {
         let mut hosts = self.numbers(false);
         hosts.retain(|number| !matches!(self.declared(*number).ready, Some(Ready::Exit)));
         let servers = Vec::from_iter(hosts.iter().copied().filter(|&host| !self.only_tests(host, self.declared(host))));
@@ -118,46 +126,6 @@ impl Deployment {
                 }
                 _ => {}
             }
-        }
-    }
-
-    /// Whether only [a trial](Deployment::try_out) can tell what their tests are.
-    #[must_use]
-    pub fn needs_trial(&self) -> bool {
-        self.own_tests.awaits_setup.is_none() && self.own_tests.needs_checks
-    }
-
-    /// Runs the hosts without faults. A wrong guess about `setup_complete` would either disturb a set-up, or let a
-    /// workload finish before the first fault. And runs that are too short for a workload's last check must not pass.
-    #[must_use]
-    pub fn try_out(self: &Arc<Self>) -> Seen {
-        let peers = self.declared.len() as u32;
-        let mut settings = Settings {
-            stop: StopRule::TimeLimit,
-            time_limit: TRIAL_STEP * TRIAL_STEPS,
-            threads: 1,
-            ..Settings::new(0, peers)
-        };
-        settings.parameters.0.insert("peers".into(), Value::Count(peers.into()));
-        settings.plan.disk.latency = Duration::ZERO;
-        settings.plan.add_machine_defaults(FileSystemModel::Default, None);
-        await_ready(&mut settings.plan, peers);
-        // The search reports whatever goes wrong here.
-        let Ok(config) = self.config(&settings.parameters) else { return Seen::default() };
-        let Ok(mut run) = Simulation::<Supervised>::checked_only(config, settings, &Checks::new(self.properties()))
-        else {
-            return Seen::default();
-        };
-        for step in 1..=TRIAL_STEPS {
-            let has_ended = run.run_until(Instant::ZERO + TRIAL_STEP * step).is_some();
-            if has_ended || TRIAL_LIMITS.iter().all(|&(steps, events)| step >= steps || run.report().events > events) {
-                break;
-            }
-        }
-        let hosts = Vec::from_iter((1..=peers).filter_map(|peer| run.state(peer)).map(Supervised::seen));
-        Seen {
-            has_reported_setup: hosts.iter().any(|host| host.has_reported_setup),
-            checks: hosts.iter().flat_map(|host| host.checks.clone()).collect(),
         }
     }
 }

@@ -28,6 +28,8 @@ pub(crate) struct Policy {
     pub may_abort: bool,
     /// Whether the run has no workload, so that the program is its own test and may provoke crashes.
     pub is_own_judge: bool,
+    /// Whether an exit with an error fails the run only at its end, which shows how the other services fare.
+    pub defers_errors: bool,
 }
 
 /// What has become of a host's processes since its command was started.
@@ -52,6 +54,7 @@ impl Policy {
                 Some(format!("{exit} ({signal}) in {}", exit.name()))
             }
             Some(signal) => Some(format!("{exit} ({signal})")),
+            None if self.defers_errors => None,
             None if exit.fails_the_command() && !is_stopping && self.restart == Restart::No => Some(exit.to_string()),
             None => None,
         }

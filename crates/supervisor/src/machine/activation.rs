@@ -165,6 +165,8 @@ pub(crate) struct Outcome {
     pub has_served: bool,
     /// Whether it listens at the port of `ready` or, as a client without `ready`, waits for a call.
     pub is_listening: bool,
+    /// The ports at which other hosts can connect to a container.
+    pub ports: Vec<u16>,
     pub ended_jobs: Vec<(Job, JobEnd)>,
     /// The monotonic time to which its work has moved its clocks.
     pub ended_at: u64,

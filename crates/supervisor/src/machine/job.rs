@@ -4,6 +4,7 @@ use std::fmt;
 
 use nix::sys::signal::Signal;
 use rumormill_core::coverage::hash;
+use rumormill_core::facts::health::FaultsEnded;
 use rumormill_core::facts::{ExitStatus, HostCommand, OnFailure};
 use rumormill_core::plan::templates::{FAULTS_STOPPED, KILL_COMMANDS, RECOVERY_IS_DUE};
 use rumormill_sim::search::shell_word;
@@ -26,7 +27,7 @@ pub enum Purpose {
     Setup,
     /// It tests whether the host is ready.
     Probe,
-    /// The same after a restart.
+    /// The same from then on.
     HealthCheck,
     /// A plan has asked for it, with a request that has this hash.
     Planned(OnFailure, u64),
@@ -35,6 +36,8 @@ pub enum Purpose {
     /// A command of a test template, with the id of its call.
     Test(u64),
     Debugging,
+    /// The tests that a team has.
+    TeamTests,
 }
 
 #[derive(Clone)]
@@ -73,6 +76,7 @@ pub(crate) enum Action {
     KillTests,
     /// Fails the run if the host has not come back from a restart.
     DemandRecovery,
+    EndFaults(FaultsEnded),
     /// Lets the programs go on that have asked for a time without faults.
     GrantQuiet,
 }
@@ -83,6 +87,7 @@ impl Action {
         match text.split_once(' ')? {
             _ if text == KILL_COMMANDS => Some(Ok(Self::KillTests)),
             _ if text == RECOVERY_IS_DUE => Some(Ok(Self::DemandRecovery)),
+            _ if let Some(ended) = FaultsEnded::parse(text) => Some(Ok(Self::EndFaults(ended))),
             _ if text == FAULTS_STOPPED => Some(Ok(Self::GrantQuiet)),
             _ if let Some(command) = HostCommand::parse(text) => Self::job_of(command).map(Self::Run).map(Ok),
             ("signal", name) => {

@@ -42,7 +42,13 @@ impl Config {
 }
 
 impl Supervised {
-    pub(super) fn resolve(&self, config: &Config, words: &[String]) -> Vec<String> {
+    /// Whether a command of the plan or a test is running.
+    pub(crate) fn runs_commands(&self, config: &Config) -> bool {
+        let runs_tests = !running_tests(self, config).is_empty() || *crate::lock(&config.tester) == Some(self.number);
+        runs_tests || self.commands.started > self.commands.ended
+    }
+
+    pub(crate) fn resolve(&self, config: &Config, words: &[String]) -> Vec<String> {
         let command = config.deployment.command(self.spec(config), words);
         command.unwrap_or_else(|why| self.refuse(config, format!("has a wrong command: {why}")))
     }
@@ -50,6 +56,11 @@ impl Supervised {
     pub(super) fn act(&mut self, cx: &mut Context<'_, Self>, action: Action) {
         let cause = match action {
             Action::DemandRecovery => return self.tell_roles(|role, host| role.on_recovery_due(host, cx)),
+            Action::EndFaults(ended) => {
+                self.calm =
+                    Some(cx.monotonic()..cx.monotonic() + ended.within + cx.config.deployment.start_allowance());
+                return self.run(cx, None);
+            }
             Action::GrantQuiet => Cause::Input(Input::Unpark),
             _ if self.fate.is_stopping || !self.startup.has_started_command() => {
                 return cx.note("this host is not running, and ignores the request");

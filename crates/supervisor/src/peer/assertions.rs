@@ -33,11 +33,17 @@ pub(super) struct Assertions {
     /// Hashes of the satisfied assertions and the guidance of the latest turn.
     pub guidance: Vec<u64>,
     seen: Seen,
+    has_reported: bool,
     /// A hash of each note so far. Every new process repeats its reports.
     published: BTreeSet<u64>,
 }
 
 impl Supervised {
+    /// Whether a program has used an SDK.
+    pub(crate) fn has_reported(&self) -> bool {
+        self.assertions.has_reported
+    }
+
     pub(crate) fn seen(&self) -> &Seen {
         &self.assertions.seen
     }
@@ -61,7 +67,7 @@ impl Supervised {
     pub(super) fn declare_checks(&mut self, cx: &mut Context<'_, Self>) {
         let tests = &cx.config.deployment.own_tests;
         self.publish_standing(cx, ANY_CHECK, if tests.needs_checks { Standing::Required } else { Standing::Expected });
-        for name in tests.commands.iter().map(assertion_of).chain(tests.must_reach.iter().cloned()) {
+        for name in tests.commands.iter().map(assertion_of).chain(tests.must_reach.iter().flatten().cloned()) {
             self.publish_standing(cx, &name, Standing::Required);
         }
     }
@@ -92,6 +98,7 @@ impl Supervised {
 
     /// Returns whether the report is an event, which belongs in the log.
     pub(super) fn read_report(&mut self, cx: &mut Context<'_, Self>, text: &str) -> bool {
+        self.assertions.has_reported = true;
         match Report::parse(text).unwrap_or_else(|why| self.refuse(cx.config, why)) {
             Report { assertion: Some(assertion), .. } => self.read_assertion(cx, &assertion),
             Report { guidance: Some(guidance), .. } => self.assertions.guidance.push(guidance.state()),

@@ -81,6 +81,7 @@ impl Supervised {
             remains = Default::default();
         }
         let mut host = self.spec(cx.config).clone();
+        host.policy.defers_errors = cx.config.deployment.is_plain() && self.is_always_watched(cx) && !host.is_client;
         if let Some(words) = cx.planned_command() {
             host.set_command(self.resolve(cx.config, &words));
         }
@@ -95,6 +96,7 @@ impl Supervised {
     /// Prepares for a start of the host's command.
     pub(super) fn begin_command(&mut self, cx: &mut Context<'_, Self>, start: Start) {
         self.fate = Fate::default();
+        self.last_exit = None;
         self.started_at = cx.monotonic();
         self.tell_roles(|role, host| role.on_command_start(host, cx, start));
     }

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 
+use rumormill_core::Duration;
 use rumormill_core::plan::Hazards;
 
 use super::inspect::Watch;
@@ -11,6 +12,9 @@ use crate::deployment::workload::Mix;
 use crate::deployment::{Deployment, HostSpec};
 use crate::reuse::lives::Lives;
 use crate::{NodeCluster, lock};
+
+/// The default of [`Config::stay`].
+const STAY: Duration = Duration::from_secs(30);
 
 /// The configuration of one run, with its processes.
 pub struct Config {
@@ -25,6 +29,16 @@ pub struct Config {
     pub(super) first_starts: Mutex<Vec<u64>>,
     pub(crate) volumes: Mutex<crate::roles::container::VolumeLog>,
     pub(crate) tests: Mutex<crate::roles::self_tested::commands::RunningTests>,
+    /// Whether each service is ill.
+    pub(crate) ailing: Mutex<Vec<bool>>,
+    /// The host that is running the team's tests.
+    pub(crate) tester: Mutex<Option<u32>>,
+    pub(crate) watches_health: bool,
+    pub(crate) has_test_load: bool,
+    /// How long the services must stay well after the faults.
+    pub(crate) stay: Duration,
+    /// Whether the run is a [trial](crate::deployment::trial).
+    pub(crate) is_trial: bool,
     /// The host that is being debugged.
     pub(crate) watch: Option<(u32, Arc<Watch>)>,
     last_id: AtomicU64,
@@ -43,6 +57,12 @@ impl Config {
         let progress = Mutex::new(vec![Progress::Ready; hosts.len()]);
         Self {
             first_starts: Mutex::new(vec![0; hosts.len()]),
+            ailing: Mutex::new(vec![false; hosts.len()]),
+            tester: Mutex::default(),
+            watches_health: false,
+            has_test_load: true,
+            stay: STAY,
+            is_trial: false,
             hazards: deployment.hazards,
             deployment,
             hosts,
@@ -63,6 +83,10 @@ impl Config {
     pub fn reusing(self) -> Self {
         lock(&self.lives).is_cold = self.deployment.memo.budget == 0;
         self
+    }
+
+    pub(crate) fn are_all_ready(&self) -> bool {
+        lock(&self.progress).iter().all(|progress| *progress >= Progress::Ready)
     }
 
     /// If one of our models judges the calls with this `f`, returns their name in that model.

@@ -1,6 +1,7 @@
 //! What follows when a process ends: a failure, a refusal, a restart or nothing.
 
 use rumormill_core::behaviour::Behaviour;
+use rumormill_core::facts::health::{HEALTH, Health};
 use rumormill_core::facts::{Complaint, Refusal, Symptom, source_location};
 use rumormill_core::{Context, Duration};
 
@@ -18,7 +19,7 @@ impl Supervised {
     }
 
     /// Like [`Supervised::refuse`], but first lets this activation's output reach the trace.
-    pub(super) fn refuse_soon(&mut self, cx: &mut Context<'_, Self>, why: &str) {
+    pub(crate) fn refuse_soon(&mut self, cx: &mut Context<'_, Self>, why: &str) {
         self.refusal.get_or_insert(format!("{why}{}", self.tail.describe()));
         cx.set_timer(Duration::ZERO, Timer::Kernel(0));
     }
@@ -41,7 +42,7 @@ impl Supervised {
     /// Reacts to the failure of a process, and to the end of the last one.
     pub(super) fn judge(&mut self, cx: &mut Context<'_, Self>, failure: Option<Breakdown>, fate: Fate) {
         if let Some(Breakdown { why, .. }) = &failure
-            && self.is_unready(cx.config)
+            && self.is_unready(cx)
         {
             return self.refuse_unready(cx, why);
         }
@@ -55,6 +56,10 @@ impl Supervised {
             if cx.situation().has(Behaviour::StatusNotes) {
                 cx.note(format_args!("{} {}", self.name(cx.config), breakdown.why));
             }
+            if self.is_always_watched(cx) {
+                cx.publish(HEALTH, Health::Lost as u64, format_args!("{} has failed", self.name(cx.config)));
+            }
+            self.set_recovering(cx, false);
             return self.break_down(cx.config, breakdown);
         }
         if !fate.has_ended {
@@ -69,6 +74,8 @@ impl Supervised {
 
     /// Decides what follows the end of the last process.
     fn follow_end(&mut self, cx: &mut Context<'_, Self>) {
+        self.ran_for = cx.monotonic() - self.started_at;
+        self.has_ended_well |= !self.fate.has_failed;
         self.tell_roles(|role, host| role.on_command_end(host, cx));
         let spec = self.spec(cx.config);
         let may_pass_probe = matches!(spec.ready, Some(Ready::Command(_))) && spec.container.is_none();
@@ -77,10 +84,13 @@ impl Supervised {
             cx.set_timer(self.restart_delay, Timer::Restart);
         } else if self.fate.is_stopping {
             cx.set_timer(Duration::ZERO, Timer::Stopped);
-        } else if self.is_unready(cx.config) && !may_pass_probe {
-            self.refuse_unready(cx, "has no process left");
+        } else if self.is_unready(cx) && !may_pass_probe {
+            let why = self.last_exit.clone().filter(|_| self.fate.has_failed);
+            self.refuse_unready(cx, why.as_deref().unwrap_or("has no process left"));
         } else if let Some(why) = self.ask_roles(|role, host| role.judge_final_end(host, cx).err()) {
             self.fail(cx.config, why);
+        } else if cx.config.is_trial && !self.may_die(cx.config) {
+            self.see_end(cx.config);
         }
     }
 
@@ -90,7 +100,7 @@ impl Supervised {
             Purpose::Probe => self.end_probe(cx, job, end),
             Purpose::Planned(on_failure, request) => self.end_command(cx, job, end, on_failure, request),
             Purpose::PostStart => self.end_hook(cx, job, end),
-            Purpose::HealthCheck | Purpose::Test(_) => {
+            Purpose::HealthCheck | Purpose::TeamTests | Purpose::Test(_) => {
                 self.tell_roles(|role, host| role.on_job_end(host, cx, job.purpose, end))
             }
             Purpose::Debugging => {}

@@ -90,7 +90,7 @@ pub enum Timer {
     StopTimeout,
     /// A graceful stop is over. The host halts only now, so that the effects of its last step stand.
     Stopped,
-    /// Looks whether the host has recovered, unless a timer with a higher number has replaced it.
+    /// Looks at the host's health and tests, unless a timer with a higher number has replaced it.
     Recovery(u32),
 }
 
@@ -102,7 +102,7 @@ impl Debug for Timer {
             Self::Node(timer) => timer.fmt(f),
             Self::Restart => f.write_str("restart"),
             Self::StopTimeout => f.write_str("SIGKILL, since SIGTERM has not ended it"),
-            Self::Recovery(_) => f.write_str("has it recovered?"),
+            Self::Recovery(_) => f.write_str("a look at its health"),
             Self::Stopped => f.write_str("stopped"),
         }
     }

@@ -1,5 +1,7 @@
 //! What precedes a host's service: it waits for other hosts, runs its set-up, starts its command, and gets ready.
 
+use rumormill_core::facts::fault_points::LATE_START;
+use rumormill_core::facts::health::HEALTH;
 use rumormill_core::trace::READY;
 use rumormill_core::{Context, Duration, Instant};
 use rumormill_kernel::driver::Driver;
@@ -10,18 +12,30 @@ use crate::deployment::declared::Ready;
 use crate::machine::activation::Outcome;
 use crate::machine::job::{Job, JobEnd, Purpose};
 use crate::reuse::shared_start::BUSY_TIME_MAX;
+use crate::roles::tester::Tester;
 
 /// The least time between two looks. It grows with the time so far, so that a host that is never ready costs little.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const LOOKS_PER_DOUBLING: u32 = 4;
 
+/// How often Docker Compose looks at the services for which another waits.
+const COMPOSE_POLL: Duration = Duration::from_millis(500);
+
 /// A client that polls for its calls, or makes its own, counts as ready after this time.
 const CLIENT_START_MAX: Duration = Duration::from_secs(3);
+
+/// The delay of a [late start](LATE_START). A database takes about as long to set itself up.
+const LATENESS: Duration = Duration::from_secs(10);
+
+/// How much longer than in the trial a service may take to get ready.
+const START_PATIENCE: Duration = Duration::from_secs(180);
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 enum Phase {
     /// For the hosts of `after`.
     Waiting,
+    /// Its container counts as started, but its command is slow to begin.
+    Late,
     SettingUp,
     /// The set-up has succeeded, and has yet to become durable.
     SetUp,
@@ -30,8 +44,8 @@ enum Phase {
     Starting,
     #[default]
     Ready,
-    /// See [`Progress::Finished`].
-    Finished,
+    /// It has [finished](Progress::Finished), or its command runs only as tests.
+    Idle,
 }
 
 /// What the other hosts, and its own later lives, know of a host.
@@ -92,10 +106,10 @@ impl Supervised {
     }
 
     pub(super) fn begin_startup(&mut self, cx: &mut Context<'_, Self>) {
-        if self.has_finished(cx.config) {
-            return self.startup.phase = Phase::Finished;
-        }
         let is_first = cx.situation().incarnation == 0 && cx.monotonic() == Instant::ZERO;
+        if self.has_finished(cx.config) || !is_first && cx.config.deployment.declared(self.number).only_runs_tests() {
+            return self.startup.phase = Phase::Idle;
+        }
         let is_awaited = is_first && cx.config.deployment.has_readiness();
         let phase = if is_awaited || self.needs_setup(cx) { Phase::Waiting } else { Phase::Ready };
         self.startup = Startup { phase, is_awaited, next_look: Some(Instant::ZERO), ..Startup::default() };
@@ -109,8 +123,39 @@ impl Supervised {
 
     fn look_later(&mut self, cx: &mut Context<'_, Self>) {
         let probing = self.spec(cx.config).probing.filter(|_| self.startup.phase == Phase::Starting);
-        let least = probing.map_or(PAUSE_MIN, |probing| probing.interval.max(PAUSE_MIN));
-        let pause = least.max((cx.monotonic() - self.started_at) / LOOKS_PER_DOUBLING);
+        let uptime = cx.monotonic() - self.started_at;
+        let pause = match probing {
+            Some(probing) if self.has_docker_start(cx) => probing.pause_while_starting(uptime),
+            Some(probing) => probing.hurried().interval.max(uptime / LOOKS_PER_DOUBLING),
+            None if self.has_docker_start(cx) => (uptime / LOOKS_PER_DOUBLING).clamp(PAUSE_MIN, COMPOSE_POLL),
+            None => PAUSE_MIN.max(uptime / LOOKS_PER_DOUBLING),
+        };
+        self.look_after(cx, pause);
+    }
+
+    /// Whether its first start has Docker's timing, and waits for its ports. The time limit of a user's own experiment
+    /// does not allow for that.
+    fn has_docker_start(&self, cx: &Context<'_, Self>) -> bool {
+        cx.config.deployment.own_tests.compose_options.is_some() && self.is_always_watched(cx)
+    }
+
+    /// Returns a port for which the faults and the tests wait, for lack of a health check.
+    fn awaited_port(&self, cx: &Context<'_, Self>) -> Option<u16> {
+        self.closed_port(cx).filter(|_| self.has_docker_start(cx) && self.spec(cx.config).ready.is_none())
+    }
+
+    /// If the services have all got ready in the trial, returns by when they must now. Only the order of their starts differs.
+    fn start_deadline(&self, cx: &Context<'_, Self>) -> Option<Instant> {
+        let deployment = &cx.config.deployment;
+        let seconds = deployment.own_tests.trial.as_ref()?.ready_after.filter(|_| deployment.is_plain())?;
+        let usual = deployment.usual(self.number);
+        let is_service =
+            usual.runs_for.is_some() || usual.is_task && !deployment.looks_like_test(deployment.declared(self.number));
+        let time = Duration::from_secs(seconds.into()) + START_PATIENCE + deployment.turn_to_fail(self.number, false);
+        is_service.then(|| Instant::ZERO + time)
+    }
+
+    fn look_after(&mut self, cx: &mut Context<'_, Self>, pause: Duration) {
         let time = cx.monotonic() + pause;
         self.startup.next_look = Some(time);
         cx.set_timer(pause, Timer::Kernel(time.as_nanos()));
@@ -134,9 +179,12 @@ impl Supervised {
         if self.startup.probe_deadline.take_if(|time| time.as_nanos() <= now).is_some() {
             return Some(Cause::KillJobs(vec![Purpose::Probe]));
         }
+        if self.startup.phase == Phase::Starting && !self.has_failed_run() {
+            self.limit_start(cx);
+        }
         match (self.startup.phase, &host.ready) {
             _ if self.fate.is_stopping => {}
-            (Phase::Waiting, _) if !is_due => {}
+            (Phase::Waiting | Phase::Late, _) if !is_due => {}
             (Phase::Waiting, _) if lags(&host.after, Progress::Ready) || lags(&host.after_start, Progress::Started) => {
                 self.look_later(cx)
             }
@@ -150,12 +198,22 @@ impl Supervised {
                 self.startup.phase = Phase::Durable;
                 return Some(Cause::EndSetup);
             }
-            (Phase::Waiting | Phase::Durable, _) => return Some(self.start_after_setup(cx)),
+            (Phase::Waiting, _) if cx.config.deployment.declared(self.number).only_runs_tests() => {
+                self.become_ready(cx);
+                self.startup.phase = Phase::Idle;
+            }
+            (Phase::Waiting, _) if cx.config.deployment.is_plain() && cx.fault_point(LATE_START) => {
+                self.startup.phase = Phase::Late;
+                self.set_progress(cx.config, Progress::Started);
+                self.look_after(cx, LATENESS);
+            }
+            (Phase::Waiting | Phase::Late | Phase::Durable, _) => return Some(self.start_after_setup(cx)),
             (Phase::Starting, _) if self.startup.has_shown && ended_hooks == host.post_start.len() => {
                 self.become_ready(cx)
             }
             (Phase::Starting, Some(Ready::Command(probe))) if is_due => {
                 if let Some(probing) = host.probing {
+                    let probing = if self.has_docker_start(cx) { probing } else { probing.hurried() };
                     let deadline = *self.startup.probe_deadline.insert(cx.monotonic() + probing.timeout);
                     cx.set_timer(probing.timeout, Timer::Kernel(deadline.as_nanos()));
                 }
@@ -168,9 +226,22 @@ impl Supervised {
                     command: host.post_start[started_hooks].clone(),
                 }));
             }
-            (Phase::SettingUp | Phase::Starting | Phase::Ready | Phase::Finished, _) => {}
+            (Phase::SettingUp | Phase::Starting | Phase::Ready | Phase::Idle, _) => {}
         }
         None
+    }
+
+    fn limit_start(&mut self, cx: &mut Context<'_, Self>) {
+        let Some(deadline) = self.start_deadline(cx) else { return };
+        if cx.monotonic() < deadline {
+            return self.wake_at(cx, deadline);
+        }
+        let why = match (self.awaited_port(cx), &self.spec(cx.config).ready) {
+            (Some(port), _) => format!("does not listen at port {port}"),
+            (_, Some(Ready::Command(_))) => "fails its health check".into(),
+            _ => "does not finish".into(),
+        };
+        self.refuse_unready(cx, &why);
     }
 
     fn start_after_setup(&mut self, cx: &mut Context<'_, Self>) -> Cause {
@@ -199,6 +270,9 @@ impl Supervised {
             Some(Ready::Exit) => {
                 self.report_obstacle(cx, format_args!("has not exited, and another host waits for that"))
             }
+            None if let Some(port) = self.awaited_port(cx) => {
+                self.report_obstacle(cx, format_args!("does not listen at port {port}"))
+            }
             _ => self.report_obstacle(cx, format_args!("is still busy")),
         }
         Cause::Restart(self.next_pid(cx))
@@ -207,7 +281,12 @@ impl Supervised {
     fn become_ready(&mut self, cx: &mut Context<'_, Self>) {
         self.startup = Startup::default();
         self.set_progress(cx.config, Progress::Ready);
-        cx.publish(READY, 1, format_args!("{} is ready", self.name(cx.config)));
+        // The plan also waits for the team's tests.
+        if self.role::<Tester>().is_some() {
+            cx.publish(READY, 0, format_args!(""));
+        } else {
+            cx.publish(READY, 1, format_args!("{} is ready", self.name(cx.config)));
+        }
         cx.done();
     }
 
@@ -223,6 +302,7 @@ impl Supervised {
             None if self.spec(cx.config).is_client => {
                 outcome.is_listening || cx.monotonic() - self.started_at >= CLIENT_START_MAX
             }
+            None if self.awaited_port(cx).is_some() => false,
             None => !outcome.is_busy || cx.monotonic() - self.started_at >= Duration::from_nanos(BUSY_TIME_MAX),
         };
     }
@@ -230,8 +310,7 @@ impl Supervised {
     /// Whether an activation that begins now is part of the host's [first start](rumormill_core::plan::FirstStart).
     /// That lasts until all hosts are ready, and its own command has come to rest.
     pub(super) fn is_in_first_start(&self, cx: &Context<'_, Self>) -> bool {
-        let is_any_unready = || lock(&cx.config.progress).iter().any(|progress| *progress < Progress::Ready);
-        cx.situation().incarnation == 0 && (!self.has_rested || is_any_unready())
+        cx.situation().incarnation == 0 && (!self.has_rested || !cx.config.are_all_ready())
     }
 
     pub(super) fn extend_first_start(&mut self, cx: &Context<'_, Self>, outcome: &Outcome) {
@@ -241,15 +320,20 @@ impl Supervised {
     }
 
     /// Whether it has yet to start its command, or to show that it is ready for the first time.
-    pub(super) fn is_unready(&self, config: &Config) -> bool {
-        let lacks_sign = self.spec(config).ready.is_some() && !self.startup.has_shown;
+    pub(super) fn is_unready(&self, cx: &Context<'_, Self>) -> bool {
+        let needs_sign = self.spec(cx.config).ready.is_some() || self.awaited_port(cx).is_some();
+        let lacks_sign = needs_sign && !self.startup.has_shown;
         !self.startup.has_started_command() || self.startup.is_awaited && lacks_sign
     }
 
     /// Ends the search for a host that fails before it was ever ready. No fault or call has happened yet, so the
-    /// experiment is more likely to be wrong than the server.
+    /// experiment is more likely to be wrong than the server. But if it got ready in the trial, it fails the run.
     pub(super) fn refuse_unready(&mut self, cx: &mut Context<'_, Self>, why: &str) {
-        let advice = format!("`rumormill debug FILE.star {} --strace` shows what it tried", self.name(cx.config));
+        if self.start_deadline(cx).is_some() {
+            let why = format!("never gets ready if the services start in this order: it {why}");
+            return self.never_recover(cx, HEALTH, &why);
+        }
+        let advice = format!("`rumormill debug FILE {} --strace` shows what it tried", self.name(cx.config));
         self.refuse_soon(cx, &format!("never got ready: it {why}. {advice}"));
     }
 

@@ -38,8 +38,11 @@ impl Supervised {
         let clocks = self.driver.clocks(cx, timer);
         self.assertions.guidance.clear();
         self.tell_roles(|role, _| role.on_wake());
-        while let Some(cause) =
-            cause.take().or_else(|| self.continue_startup(cx, clocks.monotonic)).or_else(|| self.take_input(clocks))
+        while let Some(cause) = cause
+            .take()
+            .or_else(|| self.continue_startup(cx, clocks.monotonic))
+            .or_else(|| self.take_input(clocks))
+            .or_else(|| self.step_roles(cx))
         {
             if let Some(Starting { own_seed, .. }) =
                 self.starting.take_if(|starting| starting.is_over(clocks.monotonic, cx.situation().shared_start))
@@ -56,6 +59,7 @@ impl Supervised {
                 self.extend_first_start(cx, &outcome);
             }
             self.tell_roles(|role, host| role.on_outcome(host, cx, &outcome.lines, &outcome.updates));
+            self.ports.clone_from(&outcome.ports);
             self.watch_startup(cx, &outcome);
 
             self.tail.omissions.clone_from(&outcome.recent_omissions);
@@ -73,6 +77,7 @@ impl Supervised {
             effects.deadline = effects.deadline.and_then(|time| time.checked_next_multiple_of(TIMER_SLACK));
             self.driver.apply(cx, effects, |packet| Message(Body::Packet(packet), calls), Timer::Kernel);
             self.read_lines(cx, lines);
+            self.last_exit = accepted.last().cloned().or(self.last_exit.take());
             accepted.into_iter().take(NOTES_MAX).for_each(|exit| cx.note(format_args!("{} {exit}", self.name(config))));
             let has_failed = failure.is_some();
             self.judge(cx, failure, fate);

@@ -58,7 +58,7 @@ impl Role for Contained {
     }
 
     fn judge_final_end(&mut self, host: &mut Supervised, cx: &mut Cx<'_>) -> Result<(), &'static str> {
-        if !host.fate.has_failed {
+        if !host.fate.has_failed && !host.must_keep_running(cx) {
             host.finish(cx.config);
             host.note_end(cx);
         }

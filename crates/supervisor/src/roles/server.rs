@@ -42,7 +42,9 @@ impl Role for Server {
 
     fn judge_final_end(&mut self, host: &mut Supervised, cx: &mut Cx<'_>) -> Result<(), &'static str> {
         let is_needed = host.has_served(cx.config) && cx.config.deployment.workload.is_some();
-        if !is_needed || host.may_die(cx.config) {
+        // The exit of a Compose file's service is judged with its health.
+        let is_judged_later = cx.config.deployment.is_plain() && host.is_always_watched(cx);
+        if !is_needed || is_judged_later || host.may_die(cx.config) {
             return Ok(());
         }
         cx.note("its last process ends");

@@ -1,4 +1,4 @@
-//! Ends a run of a template with an `eventually_` or a `finally_` command, and then waits for hosts that have restarted.
+//! Ends a run of a template with an `eventually_` or a `finally_` command.
 //!
 //! It goes only by the hosts' notes, so it also keeps the rules in a plan that has been shrunk.
 
@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_check::workload::success_of;
 use rumormill_core::plan::Fault;
-use rumormill_core::plan::templates::{Command, KILL_COMMANDS, RECOVERY_IS_DUE, Role};
-use rumormill_core::trace::{COMMAND_STARTED, COMPLETED, LABEL, RECOVERING};
+use rumormill_core::plan::templates::{Command, KILL_COMMANDS, Role};
+use rumormill_core::trace::{COMMAND_STARTED, COMPLETED, LABEL};
 
 use super::{Template, call};
 use crate::director::goals;
@@ -29,8 +29,7 @@ pub(in crate::director) struct Closing {
     running: BTreeMap<u64, u32>,
     has_started_driver: bool,
     has_killed: bool,
-    /// The hosts that have yet to come back from a restart.
-    recovering: BTreeSet<u32>,
+
     stage: Stage,
 }
 
@@ -40,7 +39,7 @@ enum Stage {
     Draining { until: u64 },
     Chosen(Command),
     Running { name: String, until: u64 },
-    Settling { until: u64 },
+
     Unfinished(String),
     Over,
 }
@@ -48,15 +47,7 @@ enum Stage {
 impl Closing {
     pub fn new(template: Template, within: u64) -> Self {
         let stage = Stage::NotBegun;
-        Self {
-            template,
-            within,
-            running: BTreeMap::new(),
-            has_started_driver: false,
-            has_killed: false,
-            recovering: BTreeSet::new(),
-            stage,
-        }
+        Self { template, within, running: BTreeMap::new(), has_started_driver: false, has_killed: false, stage }
     }
 
     /// Returns the name of its command, if that has not ended in time.
@@ -76,10 +67,8 @@ impl Closing {
             // A host shows its name when it boots.
             LABEL => {
                 self.has_killed |= self.running.extract_if(.., |_, host| *host == peer).count() > 0;
-                self.recovering.remove(&peer);
             }
-            RECOVERING if note.value == 1 => _ = self.recovering.insert(peer),
-            RECOVERING => _ = self.recovering.remove(&peer),
+
             _ => {}
         }
     }
@@ -107,23 +96,14 @@ impl Closing {
                     );
                     Stage::Chosen(command)
                 }
-                None => Stage::Settling { until: time + self.within },
+                None => Stage::Over,
             },
             Stage::Chosen(command) => {
                 entries.push(call(&command, goals::last_id(&run_view.requests()) + 1));
                 Stage::Running { name: command.name, until: time + self.within }
             }
             Stage::Running { name, .. } if !self.running.is_empty() => Stage::Unfinished(name),
-            Stage::Running { .. } => Stage::Settling { until: time + self.within },
-            stage @ Stage::Settling { until } if time < until && !self.recovering.is_empty() => stage,
-            Stage::Settling { .. } => {
-                entries.extend(
-                    self.recovering
-                        .iter()
-                        .map(|host| Fault::Request { peers: one(*host), text: RECOVERY_IS_DUE.into() }),
-                );
-                Stage::Over
-            }
+            Stage::Running { .. } => Stage::Over,
             last @ (Stage::Unfinished(_) | Stage::Over) => last,
         };
         (!matches!(self.stage, Stage::Unfinished(_) | Stage::Over)).then_some(time + POLL)

@@ -1,0 +1,19 @@
+//! What the experiment of a Compose file cannot know, because it depends on the images and on a trial run.
+
+use std::time::Duration;
+
+use rumormill_sim::search::Round;
+
+/// See [`Runnable::services`](crate::Runnable::services).
+#[derive(Default)]
+pub struct Services {
+    /// The faults of the table, as values of the parameter `fault`.
+    pub(crate) rows: Vec<(Round, String)>,
+    /// Whether the programs bring assertions or test templates, which are meant for random faults.
+    pub(crate) has_harness: bool,
+    pub(crate) is_spared_crashes: bool,
+    /// The time that the health checks add to the time limit.
+    pub(crate) start_allowance: Duration,
+    /// See [`Found::basis`](crate::Found::basis).
+    pub(crate) basis: Vec<String>,
+}

@@ -1,0 +1,61 @@
+//! Tells the services that the faults have ended, and waits until each has recovered or has failed the run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rumormill_core::Duration;
+use rumormill_core::facts::health::{FaultsEnded, HEALTH, Health, TESTS};
+use rumormill_core::plan::{Fault, Peers};
+use rumormill_core::trace::{LABEL, RECOVERING};
+
+use crate::event::Observed;
+use crate::steering::RunView;
+
+/// How often it looks at the hosts, in nanoseconds.
+const POLL: u64 = 100_000_000;
+
+#[derive(Clone)]
+pub(crate) struct Recovery {
+    within: Duration,
+    /// Whether the hosts know that the faults have ended.
+    pub has_begun: bool,
+    is_over: bool,
+    recovering: BTreeSet<u32>,
+    /// The times at which a health has changed, by its host and by whether it is that of the host's tests.
+    pub changes: BTreeMap<(u32, bool), Vec<(u64, Health)>>,
+}
+
+impl Recovery {
+    pub(super) fn new(within: Duration) -> Self {
+        Self { within, has_begun: false, is_over: false, recovering: BTreeSet::new(), changes: BTreeMap::new() }
+    }
+
+    pub(super) fn noted(&mut self, time: u64, peer: u32, note: &Observed) {
+        match note.name.as_str() {
+            RECOVERING if note.value == 1 => _ = self.recovering.insert(peer),
+            // A host shows its name when it boots.
+            RECOVERING | LABEL => _ = self.recovering.remove(&peer),
+            name @ (HEALTH | TESTS) if let Some(health) = Health::of(note.value) => {
+                self.changes.entry((peer, name == TESTS)).or_default().push((time, health));
+            }
+            _ => {}
+        }
+    }
+
+    /// Takes its next step, and returns when the one after that is due.
+    pub(super) fn wake(&mut self, time: u64, run_view: &dyn RunView, entries: &mut Vec<Fault>) -> Option<u64> {
+        if self.is_over {
+            return None;
+        }
+        // Nothing can be demanded if a fault stays for good.
+        let is_hopeless = || run_view.busy_until(time) < time && run_view.has_active_faults(time);
+        if self.has_begun {
+            self.is_over = self.recovering.is_empty() || is_hopeless();
+        } else if run_view.is_calm(time..u64::MAX) {
+            self.has_begun = true;
+            entries.push(Fault::Request { peers: Peers::All, text: FaultsEnded { within: self.within }.to_string() });
+        } else {
+            self.is_over = is_hopeless();
+        }
+        (!self.is_over).then_some(time + POLL)
+    }
+}
