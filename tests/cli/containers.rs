@@ -2,8 +2,14 @@
 
 mod assertions;
 mod compose;
+mod docker;
 mod examples;
+mod files;
+mod health;
 mod images;
+mod requests;
 mod secrets;
+mod table;
+mod team_tests;
 mod templates;
 mod volumes;

@@ -17,7 +17,7 @@ pub(crate) const WAYS_IN: [WayIn; 8] = [
     },
     WayIn {
         subject: "a Compose file",
-        command: "rumormill explore compose.yaml --crashes",
+        command: "rumormill explore compose.yaml",
         needs: &[Architecture, Kernel, Tracing],
     },
     WayIn {

@@ -120,6 +120,9 @@ pub struct Failure {
     pub error: Option<String>,
     /// If the failure was found by branching from a passing run, the time of the branch point in seconds.
     pub branched_at_s: Option<f64>,
+    /// If it was found in the [`Table`], the fault of its row.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub row: Option<String>,
     /// The experiment file of the shrunk run.
     pub file: PathBuf,
     /// The number of peers in the shrunk run.
@@ -246,7 +249,8 @@ impl Prepared {
             // The rest of a crash report follows with the shrunk failure.
             let ends = without_output(&ends);
             let ends = ends.lines().next().unwrap_or_default();
-            note(&format!("seed {} {ends}\nshrinking it; {place}", settings.seed));
+            let run = self.row_of(settings).map_or(format!("seed {}", settings.seed), |fault| format!("`{fault}`"));
+            note(&format!("{run} {ends}\nshrinking it; {place}"));
         }
         file.ok()
     }
@@ -269,6 +273,11 @@ impl Prepared {
         let is_allowed = self.variants.of_seed(0).experiment.allowed_gaps().contains(&search::Gap::NoEvidence);
         (summary.properties.is_empty() && summary.vacuous.is_empty() && !is_allowed)
             .then(Inconclusive::without_properties)
+    }
+
+    fn row_of(&self, settings: &Settings) -> Option<String> {
+        let (_, fault, _) = self.opening.rows.iter().find(|(.., row)| row.parameters == settings.parameters)?;
+        Some(fault.clone())
     }
 
     fn save_run(&self, run: &Run<'_>, folder: &Path) -> Result<PathBuf, Problem> {
@@ -388,6 +397,7 @@ impl Workbench {
                 let now = Size::of(&found.settings, &found.report);
                 failure = Some(Failure {
                     seed: found.settings.seed,
+                    row: prepared.row_of(&found.settings),
                     outcome: found.report.outcome,
                     violation: found.report.violations.first().map(crate::checks::recorded),
                     error: found.report.failure,

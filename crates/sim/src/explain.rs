@@ -63,6 +63,9 @@ const MACHINE_STEPS_MAX: usize = 20_000;
 /// The number of steps at the end of a longer run in which a cycle is looked for.
 const END_STEPS: usize = 2_000;
 
+/// How many steps are shown of a service that never recovers.
+const ONSET_STEPS: usize = 4;
+
 const INTERRUPTED: &str = "it is too long to run again after an interruption";
 
 impl Subject {
@@ -164,7 +167,11 @@ impl Explainer<'_> {
         let has_machines = self.subject.hides_idle_steps;
         let described = if has_machines { MACHINE_STEPS_MAX } else { DESCRIBED_MAX };
         // A run that fails an end-of-run check usually went wrong early, and then idled until its time limit.
-        let first = if is_at_end { 0 } else { ((report.events + report.faults) as usize).saturating_sub(described) };
+        let first = if is_at_end || self.is_of_health() {
+            0
+        } else {
+            ((report.events + report.faults) as usize).saturating_sub(described)
+        };
         let whole = self.record(self.settings, first..first + described, self.end(), true)?;
         let text = report.failure_text();
         let mut peers = self.named_peers(&whole);
@@ -175,7 +182,7 @@ impl Explainer<'_> {
         // that has too many events, of which none can go. And a program's assertion may be false for any missing step.
         let needed = match violation.is_some()
             && !self.is_of_assertion()
-            && !matches!(report.symptom(), Symptom::Hang | Symptom::EventLimit)
+            && !matches!(report.symptom(), Symptom::Hang | Symptom::EventLimit | Symptom::Unrecovered { .. })
             && report.events.max(report.messages.sent) <= REDUCED_MAX
             && !(self.is_cancelled)()
         {
@@ -202,6 +209,9 @@ impl Explainer<'_> {
             ends_with_violation: !is_at_end || reduced.is_some(),
         };
         let mut candidates = self.candidates(&told.journal, &peers);
+        if self.is_of_health() {
+            self.keep_onset(&whole, &mut candidates);
+        }
         let total = whole.journal.count;
         let count = candidates.len();
         let folded = self.fold(&whole.journal, &targeted, &mut candidates);
@@ -242,7 +252,7 @@ impl Explainer<'_> {
                 .remarks
                 .push("Messages and states are those of the replay, and can differ from the whole run's.".into());
         } else if reduced.is_none() && total > described {
-            let part = if is_at_end { "first" } else { "last" };
+            let part = if first == 0 { "first" } else { "last" };
             explanation.remarks.push(format!("Only the {part} {described} steps were considered."));
         }
         explanation.remarks.extend(folded);
@@ -293,6 +303,21 @@ impl Explainer<'_> {
 
     fn is_of_assertion(&self) -> bool {
         matches!(self.report.symptom(), Symptom::Assertion { .. })
+    }
+
+    fn is_of_health(&self) -> bool {
+        matches!(self.report.symptom(), Symptom::Unrecovered { .. })
+    }
+
+    /// Keeps the faults, and what the service last got before it fell ill. The minutes of checks that follow say nothing.
+    fn keep_onset(&self, whole: &Recorded, steps: &mut Vec<Step>) {
+        let peer = self.report.violations.first().map_or(0, |violation| violation.peer);
+        let onset = whole.facts.commands.illnesses.get(&(peer, false)).map_or(u64::MAX, |(time, _)| *time);
+        let is_input = |step: &&Step| {
+            step.peer == peer && step.time <= onset && matches!(step.input, Input::Message { .. } | Input::Start)
+        };
+        let last = BTreeSet::from_iter(steps.iter().rev().filter(is_input).take(ONSET_STEPS).map(|step| step.id));
+        steps.retain(|step| step.peer == 0 || last.contains(&step.id));
     }
 
     fn never_recovers(&self) -> bool {

@@ -56,16 +56,16 @@ services:
 #[test]
 fn a_file_with_nothing_to_check_is_inconclusive_and_a_wrong_key_has_its_line() {
     let project = Project::with_shell(&[]);
-    let file = "services:\n  a:\n    image: sh:1\n    command: sleep infinity\n    labels: [x]\n";
+    let file = "services:\n  a:\n    image: sh:1\n    command: sleep infinity\n    mem_limit: 1g\n";
     project.write("compose.yaml", file);
     for command in ["run compose.yaml", "explore compose.yaml --seeds 1..2"] {
-        let output = project.run(command).expect(3).expect_stderr(&["compose.yaml:5: labels is ignored"]);
-        assert!((output.out + &output.err).contains("Add assertions"), "{command}");
+        let output = project.run(command).expect(3).expect_stderr(&["compose.yaml:5: mem_limit is ignored"]);
+        assert!((output.out + &output.err).contains("Give a service a healthcheck"), "{command}");
     }
     project.run("replay latest").expect(0);
     project.run("debug latest a").expect(0).expect_stdout(&["sleep"]);
-    project.write("compose.yaml", &format!("{file}    network_mode: host\n"));
-    project.run("run compose.yaml").expect(2).expect_stderr(&["compose.yaml:6", "network_mode"]);
+    project.write("compose.yaml", &format!("{file}    gpus: all\n"));
+    project.run("run compose.yaml").expect(2).expect_stderr(&["compose.yaml:6", "gpus"]);
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn with_entry_point(keys: &str, body: &str) -> Project {
     project
 }
 
-const EXPLORE: &str = "explore compose.yaml --seeds 1..4 --threads 1 --no-guidance";
+const EXPLORE: &str = "explore compose.yaml --seeds 1..4 --threads 1 --no-guidance --table=false --crashes=false";
 
 #[test]
 fn a_service_must_get_out_of_a_loop_of_failures() {

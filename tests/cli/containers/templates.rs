@@ -2,7 +2,7 @@
 
 use crate::support::project::Project;
 
-const EXPLORE: &str = "explore compose.yaml --duration 2s --threads 1";
+const EXPLORE: &str = "explore compose.yaml --duration 2s --threads 1 --table=false";
 
 /// Each command is `HOST/TEMPLATE/NAME` with its script.
 fn project(commands: &[(&str, &str)]) -> Project {
@@ -89,9 +89,18 @@ fn a_template_that_cannot_check_is_no_pass() {
 #[test]
 fn a_pass_without_crashes_says_so() {
     let project = project(&[("a/main/parallel_driver_a", "sleep 0.5")]);
-    for (option, is_advised) in [("--crashes=false", true), ("--crashes", false), ("--power-cuts", false)] {
+    for (option, is_advised) in [("", true), ("--crashes", false), ("--power-cuts", false)] {
         let output = project.run(&format!("{EXPLORE} --seeds 1..2 --no-guidance {option}")).expect(0);
-        assert_eq!(output.err.contains("no crashes were tried; add --crashes"), is_advised, "{output:#?}");
+        assert_eq!(output.out.contains("No crashes were tried; add --crashes"), is_advised, "{output:#?}");
         output.expect_stderr(&["if crashes are turned on, they spare the hosts that only run tests (a)"]);
     }
+}
+
+#[test]
+fn a_template_needs_no_setup_complete_and_gets_a_table() {
+    let project = project(&[("a/main/parallel_driver_a", "sleep 0.5")]);
+    project.script("entry", "exec sleep infinity");
+    let found = project.run("explore compose.yaml --seeds 1..1 --threads 1 --json").expect(0).json();
+    let rows = found["table"]["rows"].to_string();
+    assert!(rows.contains("freeze b for 70s") && !rows.contains("kill"), "{rows}");
 }

@@ -1,9 +1,11 @@
-//! What a story tells of a failed assertion: the test commands, and the output that has a value of its details.
+//! What a story tells of hosts that judge themselves: their test commands, their health, and the output that has a value
+//! of a failed assertion.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_check::workload::success_of;
 use rumormill_core::facts::Symptom;
+use rumormill_core::facts::health::{HEALTH, Health, TESTS};
 use rumormill_core::trace::{COMMAND_STARTED, COMPLETED, Event, Kind};
 
 use super::narrate::seconds;
@@ -24,6 +26,8 @@ pub(super) struct Commands {
     started: BTreeMap<u64, (Told, Option<String>)>,
     values: BTreeSet<String>,
     mentions: Vec<Told>,
+    /// For each host, and for its tests: when it has fallen ill for good, and the note that says how.
+    pub illnesses: BTreeMap<(u32, bool), (u64, String)>,
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
@@ -52,6 +56,11 @@ impl Commands {
                     .map_or("is killed", |is_success| if is_success { "exits with 0" } else { "fails" });
                 *end = Some(format!(", which {verb} at {}", seconds(time)));
             }
+            (Kind::Note, name @ (HEALTH | TESTS)) => match Health::of(event.value) {
+                Some(Health::Well) => _ = self.illnesses.remove(&(peer, name == TESTS)),
+                Some(Health::Ill) => _ = self.illnesses.entry((peer, name == TESTS)).or_insert((time, text.into())),
+                _ => {}
+            },
             (Kind::Note, "")
                 if self.mentions.len() < MENTIONS_MAX && words(text).any(|word| self.values.contains(word)) =>
             {

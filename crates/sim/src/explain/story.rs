@@ -6,6 +6,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_core::explanation;
+use rumormill_core::facts::health::FaultsEnded;
 use rumormill_core::facts::{Author, ClientCall, FileChange, LostChange};
 use rumormill_core::plan::{DiskFate, Fault};
 use rumormill_core::property::label;
@@ -125,7 +126,7 @@ impl Story<'_> {
         // A request to a host that is no call is an operator's command or signal.
         let is_action = |fault: &Fault| {
             self.explainer.subject.hides_idle_steps
-                && matches!(fault, Fault::Request { text, .. } if ClientCall::parse(text).is_none())
+                && matches!(fault, Fault::Request { text, .. } if ClientCall::parse(text).is_none() && FaultsEnded::parse(text).is_none())
         };
         faults.retain(|(_, fault)| is_action(fault) || !is_input(fault));
         faults.retain(|(_, fault)| !matches!(fault, Fault::DropInFlight | Fault::Sessions { .. }));
@@ -213,6 +214,9 @@ impl Story<'_> {
     }
 
     fn add_commands(&mut self) {
+        for (time, text) in self.run.facts.commands.illnesses.values().filter(|_| self.explainer.is_of_health()) {
+            self.entries.push((*time, vec![format!("{text}; it is never well again")]));
+        }
         let (told, skipped) = self.run.facts.commands.told();
         self.omit(skipped, "earlier command");
         // A start comes before all else of its instant.
@@ -375,7 +379,8 @@ impl Story<'_> {
         if let Some(violation) = self.explainer.report.violations.first() {
             let is_quoted = |line: &Line| line.peer == violation.peer && violation.text.contains(&line.text);
             let quoted = lines.iter().find(|line| is_quoted(line)).map_or(u64::MAX, |line| line.time);
-            lines.retain(|line| line.peer != violation.peer || line.time < quoted);
+            // A service that never recovers repeats itself, and the first time is what matters.
+            lines.retain(|line| line.peer != violation.peer || line.time < quoted || self.explainer.is_of_health());
         }
         let bonus =
             |line: &Line| 2 * (usize::from(self.involved.contains(&line.peer)) + usize::from(self.is_marked(line)));
@@ -401,7 +406,9 @@ impl Story<'_> {
         if self.entries.is_empty() {
             return Vec::new();
         }
-        if let Some(violation) = self.explainer.report.violations.first().filter(|violation| violation.peer > 0) {
+        if let Some(violation) = self.explainer.report.violations.first().filter(|violation| violation.peer > 0)
+            && !self.explainer.is_of_health()
+        {
             let text = format!("{} violates {}", self.name(violation.peer), label(&violation.property));
             self.entries.push((self.explainer.end(), vec![text]));
         }

@@ -123,7 +123,7 @@ impl Observation {
         let ready = applied().find(|entry| matches!(entry.fault, Fault::AwaitReady { .. })).map(|entry| entry.at);
         let began = faults().min().or(ready).unwrap_or_default();
         let ended = faults().max().unwrap_or(began);
-        let is_time_up = recovery.has_begun && matches!(report.symptom(), Symptom::Unrecovered { .. });
+        let is_time_up = matches!(report.symptom(), Symptom::Unrecovered { .. });
 
         let mut cells = BTreeMap::new();
         for (&(peer, is_of_tests), changes) in &recovery.changes {
@@ -133,11 +133,11 @@ impl Observation {
             let &(since, last) = changes.last()?;
             let effect = match last {
                 Health::Lost => Effect::NeverRecovers,
-                _ if !recovery.has_begun => Effect::Unknown,
+                _ if !recovery.has_begun && !is_time_up => Effect::Unknown,
                 Health::Well if has_been(Health::Restarted) => Effect::Restarts,
                 Health::Well if has_been(Health::Ill) || was_frozen => Effect::Recovers,
                 Health::Well => Effect::Unaffected,
-                _ if is_time_up => Effect::NeverRecovers,
+                _ if is_time_up && recovery.has_begun => Effect::NeverRecovers,
                 _ => Effect::Unknown,
             };
             let seconds = Duration::from_nanos(since.saturating_sub(ended)).as_secs_f64();

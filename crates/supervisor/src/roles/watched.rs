@@ -8,7 +8,7 @@ mod check;
 use rumormill_core::assertions::{ANY_CHECK, Standing};
 use rumormill_core::escape::without_colours;
 use rumormill_core::facts::health::{HEALTH, Health};
-use rumormill_core::plan::words::span;
+
 use rumormill_core::secrets::mask;
 use rumormill_core::{Duration, Instant};
 use rumormill_kernel::linux::JOB_STREAMS;
@@ -169,7 +169,7 @@ impl Watched {
         self.is_recovering = false;
         let state = self.describe(host, ailment);
         let waited = host.calm.as_ref().map_or(0, |calm| (cx.monotonic() - calm.start).as_secs());
-        let after = format!("after {} without any fault", span(Duration::from_secs(waited)));
+        let after = format!("after {waited} s without any fault");
         let is_in_loop = self.failed_after.is_some() && cx.monotonic() - host.started_at < STAY_UP_MAX;
         let mut why = match ailment {
             Ailment::Exited if !host.spec(cx.config).policy.restarts(host.fate) => {
