@@ -33,3 +33,15 @@ pub struct HealthCheck {
     /// The time after which a check has failed.
     pub timeout: Option<Duration>,
 }
+
+/// Which failures of a [`HealthCheck`] do not count.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HealthPatience {
+    /// The number of failures in a row that make a container unhealthy.
+    pub retries: Option<u32>,
+    /// The time that a container has for its start.
+    pub start_period: Option<Duration>,
+    /// The time between two checks in that period.
+    pub start_interval: Option<Duration>,
+}

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::tree::Tree;
-use crate::{Config, Entry, Kind};
+use crate::{Config, Entry, Fifo, HealthPatience, Kind};
 
 /// The files and the configuration of an image. Its cache cannot be cleared while it exists.
 pub struct Image {
@@ -15,6 +15,10 @@ pub struct Image {
     pub digest: String,
     /// How the image asks to be run.
     pub config: Config,
+    /// The further settings of its health check.
+    pub health_patience: HealthPatience,
+    /// Its named pipes, in a fixed order. They are not among its [entries](Image::entry).
+    pub fifos: Vec<Fifo>,
     pub(crate) tree: Tree,
     /// The path in the image of each real file.
     pub(crate) paths: HashMap<OsString, Vec<u8>>,

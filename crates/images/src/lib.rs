@@ -9,12 +9,14 @@
 
 mod config;
 mod image;
+mod missing;
 mod tree;
 #[cfg(feature = "unpack")]
 mod unpack;
 
-pub use config::{Config, HealthCheck};
+pub use config::{Config, HealthCheck, HealthPatience};
 pub use image::Image;
-pub use tree::{Entry, Kind};
+pub use missing::Missing;
+pub use tree::{Entry, Fifo, Kind};
 #[cfg(feature = "unpack")]
 pub use unpack::{Cache, Cached};

@@ -37,6 +37,20 @@ pub enum Kind {
     },
 }
 
+/// A named pipe.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Fifo {
+    /// Its absolute path, without links.
+    pub path: Vec<u8>,
+    /// The permissions, up to `0o7777`.
+    pub mode: u32,
+    /// The owner's number.
+    pub user: u32,
+    /// The group's number.
+    pub group: u32,
+}
+
 pub(crate) struct Tree {
     pub root: Entry,
     /// The entries of each folder, by its path without a final slash. The root's is thus empty.

@@ -55,7 +55,8 @@ struct Node {
 
 #[derive(Deserialize)]
 struct Descriptor {
-    digest: Digest,
+    /// `descriptor.md`: one of an unknown algorithm is valid, so it matters only if its image is chosen.
+    digest: String,
     platform: Option<Platform>,
     annotations: Option<BTreeMap<String, String>>,
 }
@@ -68,8 +69,9 @@ struct Platform {
 }
 
 impl Descriptor {
-    fn member(&self) -> String {
-        format!("blobs/sha256/{}", self.digest.hex())
+    fn member(&self) -> io::Result<String> {
+        let digest = Digest::try_from(self.digest.clone()).map_err(damaged)?;
+        Ok(format!("blobs/sha256/{}", digest.hex()))
     }
 
     fn annotation(&self, key: &str) -> Option<&String> {
@@ -109,8 +111,9 @@ pub fn read(archive: &Archive) -> io::Result<Vec<Offer>> {
         limits::MANIFESTS.check(descriptors.len() as u64)?;
         for descriptor in descriptors.into_iter().filter(|descriptor| !descriptor.is_attestation()) {
             let name = NAME_ANNOTATIONS.iter().find_map(|key| descriptor.annotation(key)).cloned();
-            let parts = reader.follow(&descriptor, limits::NESTING).map_err(|error| error.to_string());
-            offers.push(Offer { names: name.into_iter().collect(), manifests: vec![descriptor.digest], parts });
+            let mut manifests = Vec::from_iter(Digest::parse(&descriptor.digest));
+            let parts = reader.follow(&descriptor, limits::NESTING, &mut manifests).map_err(|error| error.to_string());
+            offers.push(Offer { names: name.into_iter().collect(), manifests, parts });
         }
     }
     if offers.is_empty() {
@@ -169,27 +172,31 @@ impl Reader<'_> {
         Ok(Parts { digest: Digest::of(&text), configuration, layers })
     }
 
-    /// Descends to the image for our platform.
-    fn follow(&mut self, descriptor: &Descriptor, mut nesting: Limit) -> io::Result<Parts> {
+    /// Descends to the image for our platform, and adds the digests on the way there to `path`.
+    fn follow(&mut self, descriptor: &Descriptor, mut nesting: Limit, path: &mut Vec<Digest>) -> io::Result<Parts> {
         if let Some(platform) = descriptor.other_platform() {
             return Err(other_platform(&platform));
         }
         self.manifests.spend(1)?;
-        let node: Node = self.json(&descriptor.member())?;
+        let node: Node = self.json(&descriptor.member()?)?;
         if let Some(config) = node.config {
-            return self.parts(config.member(), node.layers.iter().flatten().map(Descriptor::member).collect());
+            let layers = node.layers.iter().flatten().map(Descriptor::member).collect::<io::Result<_>>()?;
+            return self.parts(config.member()?, layers);
         }
         nesting.spend(1)?;
         let mut children = node.manifests.unwrap_or_default();
         // Docker keeps the registry's whole index, but saves only the platforms that it has pulled.
-        children.retain(|child| !child.is_attestation() && self.archive.has(&child.member()));
+        children.retain(|child| !child.is_attestation() && child.member().is_ok_and(|it| self.archive.has(&it)));
         // The lowest variant needs the fewest instructions.
         let variant = |child: &Descriptor| child.platform.as_ref()?.variant.clone();
         children.sort_by_cached_key(|child| (child.other_platform(), variant(child)));
         let mut first_error = None;
         for child in &children {
-            match self.follow(child, nesting) {
-                Ok(parts) => return Ok(parts),
+            match self.follow(child, nesting, path) {
+                Ok(parts) => {
+                    path.extend(Digest::parse(&child.digest));
+                    return Ok(parts);
+                }
                 Err(error) => first_error = first_error.or(Some(error)),
             }
         }

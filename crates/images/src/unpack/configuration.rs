@@ -9,12 +9,13 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::digest::Digest;
 use super::{damaged, limits};
-use crate::{Config, HealthCheck};
+use crate::{Config, HealthCheck, HealthPatience};
 
 pub const PLATFORM: &str = "linux/amd64";
 
 pub struct Configuration {
     pub config: Config,
+    pub health_patience: HealthPatience,
     /// The digests of the uncompressed layers, lowest first.
     pub layers: Vec<Digest>,
 }
@@ -54,6 +55,23 @@ struct Check {
     test: Option<Vec<String>>,
     interval: Option<u64>,
     timeout: Option<u64>,
+    start_period: Option<u64>,
+    start_interval: Option<u64>,
+    retries: Option<i64>,
+}
+
+fn duration(nanoseconds: Option<u64>) -> Option<Duration> {
+    nanoseconds.filter(|&it| it > 0).map(Duration::from_nanos)
+}
+
+impl Check {
+    fn patience(&self) -> HealthPatience {
+        HealthPatience {
+            retries: self.retries.filter(|&it| it > 0).map(|it| it.try_into().unwrap_or(u32::MAX)),
+            start_period: duration(self.start_period),
+            start_interval: duration(self.start_interval),
+        }
+    }
 }
 
 pub fn parse_json<T: DeserializeOwned>(text: &[u8]) -> io::Result<T> {
@@ -75,6 +93,7 @@ impl Configuration {
         let layers = document.rootfs.diff_ids.unwrap_or_default();
         limits::LAYERS.check(layers.len() as u64)?;
         let defaults = document.config.unwrap_or_default();
+        let health_patience = defaults.healthcheck.as_ref().map(Check::patience).unwrap_or_default();
         let config = Config {
             entrypoint: defaults.entrypoint.unwrap_or_default(),
             command: defaults.cmd.unwrap_or_default(),
@@ -85,7 +104,7 @@ impl Configuration {
             stop_signal: defaults.stop_signal.unwrap_or_default(),
             health_check: defaults.healthcheck.and_then(|check| health_check(check, defaults.shell)),
         };
-        Ok(Self { config, layers })
+        Ok(Self { config, health_patience, layers })
     }
 }
 
@@ -98,6 +117,5 @@ fn health_check(check: Check, shell: Option<Vec<String>>) -> Option<HealthCheck>
         _ => return None,
     };
     command.extend_from_slice(words);
-    let duration = |nanoseconds: Option<u64>| nanoseconds.filter(|&it| it > 0).map(Duration::from_nanos);
     Some(HealthCheck { command, interval: duration(check.interval), timeout: duration(check.timeout) })
 }

@@ -21,6 +21,12 @@ const WHITEOUT_PREFIX: &[u8] = b".wh.";
 const OPAQUE_WHITEOUT: &[u8] = b".wh..wh..opq";
 const PERMISSION_BITS: u32 = 0o7777;
 
+/// `S_IFIFO`. The index has a FIFO as a whiteout with this bit in its mode, which earlier releases can read too.
+pub const FIFO_BIT: u32 = 0o1_0000;
+
+/// The most empty lines within the values of one PAX header that are read past.
+const EMPTY_LINES_MAX: usize = 256;
+
 /// The image's own permissions are only in the index, so no real file is ever set-user-ID or unreadable.
 const REAL_MODE: u32 = 0o555;
 
@@ -137,13 +143,19 @@ pub fn extract(
 /// Interprets a header. `devices` collects the paths of skipped devices and FIFOs, which hard links may name.
 fn change_of(entry: &mut tar::Entry<'_, impl Read>, devices: &mut HashSet<Vec<u8>>) -> io::Result<Option<Change>> {
     let kind = entry.header().entry_type();
-    let mut path = clean(&entry.path_bytes());
-    let (folder, name) = split(&path);
-    let is_aufs_metadata = names(folder).any(|name| name.starts_with(WHITEOUT_PREFIX));
-    if is_aufs_metadata || matches!(kind, EntryType::XGlobalHeader | EntryType::XHeader) {
+    if matches!(kind, EntryType::XGlobalHeader | EntryType::XHeader) {
         return Ok(None);
     }
-    let target = entry.link_name_bytes().unwrap_or_default().into_owned();
+    let written = clean(&entry.path_bytes());
+    let pax = read_pax(entry).map_err(at(written.escape_ascii()))?;
+    let mut path = pax.path.unwrap_or(written);
+    let (folder, name) = split(&path);
+    let is_aufs_metadata = names(folder).any(|name| name.starts_with(WHITEOUT_PREFIX));
+    if is_aufs_metadata {
+        return Ok(None);
+    }
+    let target = pax.target.unwrap_or_else(|| entry.link_name_bytes().unwrap_or_default().into_owned());
+    let is_fifo = kind == EntryType::Fifo && !name.starts_with(WHITEOUT_PREFIX);
     let action = if name == OPAQUE_WHITEOUT {
         path = folder.to_vec();
         Action::Opaque
@@ -165,7 +177,6 @@ fn change_of(entry: &mut tar::Entry<'_, impl Read>, devices: &mut HashSet<Vec<u8
             }
         }
     };
-    let exact_time = read_pax_time(entry).map_err(at(path.escape_ascii()))?;
     // Some writers leave numeric fields blank.
     let header = entry.header();
     let id = |field: io::Result<u64>| {
@@ -173,27 +184,46 @@ fn change_of(entry: &mut tar::Entry<'_, impl Read>, devices: &mut HashSet<Vec<u8
         u32::try_from(field.unwrap_or(0)).map_err(too_large)
     };
     Ok(Some(Change {
-        mode: header.mode().unwrap_or(0) & PERMISSION_BITS,
-        user: id(header.uid())?,
-        group: id(header.gid())?,
-        modified: exact_time.unwrap_or_else(|| header.mtime().unwrap_or(0).cast_signed()),
+        mode: (header.mode().unwrap_or(0) & PERMISSION_BITS) | if is_fifo { FIFO_BIT } else { 0 },
+        user: id(pax.user.map_or_else(|| header.uid(), Ok))?,
+        group: id(pax.group.map_or_else(|| header.gid(), Ok))?,
+        modified: pax.modified.unwrap_or_else(|| header.mtime().unwrap_or(0).cast_signed()),
         path,
         action,
     }))
 }
 
-/// Returns the time in a PAX header. Refuses its sparse files, whose contents the `tar` crate would misread.
-fn read_pax_time(entry: &mut tar::Entry<'_, impl Read>) -> io::Result<Option<i64>> {
-    let mut seconds = None;
-    for record in entry.pax_extensions()?.into_iter().flatten().flatten() {
-        if record.key_bytes().starts_with(b"GNU.sparse.") {
-            return Err(io::Error::other(
-                "sparse files in PAX format are not supported; make the layer without --sparse",
-            ));
-        }
-        if record.key_bytes() == b"mtime" {
-            seconds = record.value().ok().and_then(|time| time.split('.').next()?.parse().ok());
+/// What a PAX header overrides.
+#[derive(Default)]
+struct Pax {
+    path: Option<Vec<u8>>,
+    target: Option<Vec<u8>>,
+    user: Option<u64>,
+    group: Option<u64>,
+    modified: Option<i64>,
+}
+
+/// Refuses sparse files, whose contents the `tar` crate would misread. That crate also gives up at a value with a line
+/// feed, such as a binary attribute, and pauses at an empty line.
+fn read_pax(entry: &mut tar::Entry<'_, impl Read>) -> io::Result<Pax> {
+    let mut pax = Pax::default();
+    let Some(mut records) = entry.pax_extensions()? else { return Ok(pax) };
+    for _ in 0..=EMPTY_LINES_MAX {
+        for record in records.by_ref().flatten() {
+            let whole_number = record.value().unwrap_or_default().split('.').next().unwrap_or_default();
+            match record.key_bytes() {
+                b"path" => pax.path = Some(clean(record.value_bytes())),
+                b"linkpath" => pax.target = Some(record.value_bytes().into()),
+                b"uid" => pax.user = whole_number.parse().ok(),
+                b"gid" => pax.group = whole_number.parse().ok(),
+                b"mtime" => pax.modified = whole_number.parse().ok(),
+                key if key.starts_with(b"GNU.sparse.") => {
+                    let why = "sparse files in PAX format are not supported; make the layer without --sparse";
+                    return Err(io::Error::other(why));
+                }
+                _ => {}
+            }
         }
     }
-    Ok(seconds)
+    Ok(pax)
 }

@@ -10,6 +10,7 @@ use super::name::{Match, Name, without_archive_ending};
 use super::source::{Source, is_saved_image};
 use super::store::Store;
 use super::{Progress, at, engine};
+use crate::Missing;
 
 /// The subfolder of a project in which names are looked up.
 const SAVED: &str = "images";
@@ -122,11 +123,15 @@ impl Lookup<'_> {
         }
         let mut file = format!("{SAVED}/{}.tar", name.short());
         // The advice must not overwrite another version.
-        if self.folder.join(&file).exists() {
-            file = format!("{SAVED}/{}-{}.tar", name.short(), name.tag());
+        if name.is_pinned() || self.folder.join(&file).exists() {
+            file = format!("{SAVED}/{}-{}.tar", name.short(), name.version());
         }
-        let command = format!("mkdir -p {SAVED} && docker save -o {file} {name}");
-        Err(self.not_found(&format!("pull or build it, and save it with `{command}`")))
+        let missing = Missing {
+            folder: self.folder.join(SAVED).display().to_string(),
+            command: format!("docker save -o {file} {name}"),
+            seen: std::mem::take(&mut self.seen),
+        };
+        Err(io::Error::other(missing.to_string()))
     }
 
     /// Installs the project's saved image that compares best, if there is one.

@@ -6,16 +6,17 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::at;
-use super::layer::{self, Action, Change};
+use super::layer::{self, Action, Change, FIFO_BIT};
 use super::limits::Budget;
 use crate::tree::{Tree, names, split};
-use crate::{Entry, Kind};
+use crate::{Entry, Fifo, Kind};
 
 /// A folder that no layer describes.
 const IMPLICIT_FOLDER: Entry = Entry { kind: Kind::Directory, mode: 0o755, user: 0, group: 0, modified: 0 };
 
 pub struct Merged {
     pub tree: Tree,
+    pub fifos: Vec<Fifo>,
     /// The path in the image of each real file.
     pub paths: HashMap<OsString, Vec<u8>>,
     /// The real file that each number in the image's folder stands for.
@@ -39,6 +40,7 @@ pub fn merge(layers: &[PathBuf], image_folder: &Path) -> io::Result<Merged> {
 fn separate_hard_links(mut tree: Tree, image_folder: &Path) -> Merged {
     let mut paths = HashMap::new();
     let mut hard_links = Vec::new();
+    let fifos = take_fifos(&mut tree);
     // Every process must arrive at the same numbers.
     let sorted: BTreeMap<_, _> = tree.folders.iter_mut().collect();
     for (folder, entries) in sorted {
@@ -51,7 +53,18 @@ fn separate_hard_links(mut tree: Tree, image_folder: &Path) -> Merged {
             paths.insert(contents.clone().into_os_string(), join(folder, name));
         }
     }
-    Merged { tree, paths, hard_links }
+    Merged { tree, fifos, paths, hard_links }
+}
+
+fn take_fifos(tree: &mut Tree) -> Vec<Fifo> {
+    let mut fifos = Vec::new();
+    for (folder, entries) in &mut tree.folders {
+        for (name, Entry { mode, user, group, .. }) in entries.extract_if(.., |_, entry| entry.mode & FIFO_BIT != 0) {
+            fifos.push(Fifo { path: join(folder, &name), mode: mode & !FIFO_BIT, user, group });
+        }
+    }
+    fifos.sort_by(|one, other| one.path.cmp(&other.path));
+    fifos
 }
 
 fn join(folder: &[u8], name: &[u8]) -> Vec<u8> {
@@ -98,6 +111,8 @@ impl Builder {
         let &Change { mode, user, group, modified, .. } = change;
         let entry_of = |kind| Entry { kind, mode, user, group, modified };
         let entry = match &change.action {
+            // Later layers treat it like any file, until `take_fifos` removes it.
+            Action::Whiteout if mode & FIFO_BIT != 0 => entry_of(Kind::File { size: 0, contents: PathBuf::new() }),
             Action::Whiteout | Action::Opaque => return Ok(()),
             Action::Directory => entry_of(Kind::Directory),
             Action::File { size } => entry_of(Kind::File { size: *size, contents: layer::contents(layer, number) }),

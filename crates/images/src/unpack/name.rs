@@ -6,6 +6,8 @@ use super::catalogue::Offer;
 use super::digest::Digest;
 
 const DEFAULT_TAG: &str = "latest";
+/// Docker abbreviates a digest to this many digits.
+const SHORT_DIGITS: usize = 12;
 const ARCHIVE_ENDINGS: [&str; 7] = [".tar.gz", ".tar.zst", ".tar.zstd", ".tgz", ".tzst", ".tar", ".oci"];
 
 /// A valid name. It begins with a letter or a digit, so no program takes it for an option.
@@ -60,8 +62,13 @@ impl<'a> Name<'a> {
         self.repository.rsplit('/').next().unwrap_or_default()
     }
 
-    pub fn tag(&self) -> &str {
-        self.tag
+    pub fn is_pinned(&self) -> bool {
+        self.digest.is_some()
+    }
+
+    /// The tag, or the start of the digest. `docker save` can lose a digest, which only the file's name then states.
+    pub fn version(&self) -> &str {
+        self.digest.as_ref().map_or(self.tag, |digest| &digest.hex()[..SHORT_DIGITS])
     }
 
     /// Compares with an offer in the archive or layout called `file`.
@@ -74,11 +81,12 @@ impl<'a> Name<'a> {
             return full_names.filter_map(|name| self.compare_name(&Name::parse(name)?)).max();
         }
         let rest = without_archive_ending(file).unwrap_or(file).strip_prefix(self.short())?;
-        let has_tag_in_file_name = rest.strip_prefix(['-', '_', ':']) == Some(self.tag);
-        if has_tag_in_file_name || (rest.is_empty() && offer.names.contains(self.tag)) {
+        let is_plain = rest.is_empty() && !self.is_pinned();
+        if rest.strip_prefix(['-', '_', ':']) == Some(self.version()) || (is_plain && offer.names.contains(self.tag)) {
             return Some(Match::FileNameAndTag);
         }
-        (rest.is_empty() && offer.names.is_empty()).then_some(Match::FileName)
+        // `ref.name` is free text, so it may be the name instead of a tag.
+        (is_plain && (offer.names.is_empty() || offer.names.contains(self.short()))).then_some(Match::FileName)
     }
 
     fn compare_name(&self, other: &Name<'_>) -> Option<Match> {

@@ -17,6 +17,9 @@ use super::{Progress, at, layer};
 
 const BYTES_PER_MEGABYTE: f64 = 1e6;
 
+/// Grows when the same archive has other offers than before, which outdates the notes.
+const OFFERS_VERSION: u32 = 2;
+
 pub struct Source {
     pub path: PathBuf,
     pub offers: Vec<Offer>,
@@ -45,7 +48,7 @@ fn stamp(path: &Path) -> io::Result<String> {
     let about = file.metadata()?;
     file.seek(SeekFrom::Start(about.len().saturating_sub(BLOCK_BYTES)))?;
     let end = Digest::of(&first_block(file)?);
-    Ok(format!("{} {} {}.{} {end}", about.ino(), about.len(), about.ctime(), about.ctime_nsec()))
+    Ok(format!("{OFFERS_VERSION} {} {} {}.{} {end}", about.ino(), about.len(), about.ctime(), about.ctime_nsec()))
 }
 
 fn open_archive(path: &Path, store: &Store, progress: Progress<'_>) -> io::Result<Archive> {

@@ -151,9 +151,17 @@ impl Store {
             return Ok(image);
         }
         let configuration = Configuration::parse(&self.configuration(digest)?)?;
-        let Merged { tree, paths, .. } = merge(&self.layer_folders(&configuration), &folder)?;
-        let config = configuration.config;
-        let image = Arc::new(Image { digest: digest.to_string(), config, tree, paths, _in_use: self.in_use.clone() });
+        let Merged { tree, paths, fifos, .. } = merge(&self.layer_folders(&configuration), &folder)?;
+        let Configuration { config, health_patience, .. } = configuration;
+        let image = Arc::new(Image {
+            digest: digest.to_string(),
+            config,
+            health_patience,
+            fifos,
+            tree,
+            paths,
+            _in_use: self.in_use.clone(),
+        });
         open.retain(|_, image| image.strong_count() > 0);
         open.insert(folder, Arc::downgrade(&image));
         Ok(image)

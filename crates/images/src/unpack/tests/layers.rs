@@ -100,3 +100,18 @@ fn the_configuration_is_read() {
     document["config"]["Healthcheck"]["Test"] = json!(["NONE"]);
     assert_eq!(config(&document).health_check, None);
 }
+
+#[test]
+fn fifos_are_listed_unless_a_later_layer_removes_them() {
+    let project = Project::new();
+    let image = project.open_archive(&saved(&[], &["a| b| c/d|", "b=1 .wh.c"])).unwrap();
+    assert_eq!(image.fifos, [crate::Fifo { path: b"/a".into(), mode: 0o4710, user: 7, group: 8 }]);
+    assert_eq!(words(&image), "b=1");
+}
+
+#[test]
+fn pax_records_count_after_a_value_with_line_feeds() {
+    let records = b"23 SCHILY.xattr.a=x\ny\n\n15 uid=3000000\n13 path=long\n";
+    let layer = [member(EntryType::XHeader, b"pax", records), file("short", b"")].concat();
+    assert_eq!(Project::new().open_layer(layer).unwrap().entry(b"/long").unwrap().user, 3_000_000);
+}

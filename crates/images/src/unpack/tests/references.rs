@@ -107,3 +107,27 @@ fn an_engine_saves_an_image_once() {
         format!("{inspect}\nsave {}\n{inspect}\n", id.hex())
     );
 }
+
+#[test]
+fn a_digest_means_exactly_that_image() {
+    let project = Project::new();
+    let manifest = project.manifest("a=1", gzip);
+    let pinned = format!("db@{}", manifest["digest"].as_str().unwrap());
+    project.index(&[project.nested(&[manifest])]);
+    assert_eq!(project.words(&pinned), "a=1");
+
+    let other = format!("db@{}", Digest::of(b""));
+    project.write("images/db.tar", saved(&[], &["a=2"]));
+    assert_refused(project.open(&other), "docker save -o images/db-e3b0c44298fc.tar");
+    project.write("images/db-e3b0c44298fc.tar", saved(&[], &["a=3"]));
+    assert_eq!(project.words(&other), "a=3");
+}
+
+#[test]
+fn an_index_may_have_a_bare_name_and_digests_of_other_algorithms() {
+    let project = Project::new();
+    let unknown = json!({"digest": format!("sha512:{}", "0".repeat(128))});
+    project.index(&[tagged(unknown, "2"), tagged(project.manifest("a=1", gzip), "app")]);
+    assert_eq!(project.words("app"), "a=1");
+    assert_refused(project.open("app:2"), "is not sha256");
+}
