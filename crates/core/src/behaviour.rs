@@ -51,6 +51,8 @@ pub enum Behaviour {
     FreshReadings,
     /// The health checks of a Compose file have Docker's timing, and run throughout.
     ContinualHealthChecks,
+    /// A container has Docker's process 1, names, files and restart delays, and the volumes and FIFOs of its image.
+    DockerRuntime,
 }
 
 /// The behaviours of one run.

@@ -75,6 +75,8 @@ pub struct FileSystem {
     /// The nodes of the lower layer that have been looked up, and not changed.
     lower: BTreeMap<Node, Inode>,
     mounts: Vec<mounts::MountPoint>,
+    /// Whether programs can write only to the mounts.
+    pub(crate) has_read_only_root: bool,
     volumes: BTreeMap<u32, volumes::Replica>,
     /// The host's user, who owns the files that it starts with.
     owner: Owner,
@@ -104,6 +106,7 @@ impl FileSystem {
             disk: Disk::new(InodeTable::new(owner)),
             lower: BTreeMap::new(),
             mounts: Vec::new(),
+            has_read_only_root: false,
             volumes: BTreeMap::new(),
             owner,
             position: 0,

@@ -45,14 +45,14 @@ use crate::driver::{Clocks, Effects, Input};
 use crate::fs::{Contents, FileSystem, Node};
 use crate::net::Network;
 pub use boot::{DISK_BYTES, HOME, InitialFile, JOB_STREAMS, MachineSpec, Remains, Tenant};
-pub use container::Container;
+pub use container::{Container, Isolation};
 pub use file::DESCRIPTORS_PER_HOST;
 pub use guest::{
     Call, ClockPage, Completion, Executable, Guest, Handler, Layout, MapRequest, NewThread, SharedMemory, Source,
     Spawn, Step, Stop, Tracer,
 };
 pub use process::capabilities::Privileges;
-pub use process::{Exit, Heritage, Pid, Tid};
+pub use process::{Exit, Heritage, INIT, Pid, Tid};
 pub use rumormill_core::facts::fault_points::{DISK_ERROR, DISK_FULL, SPLIT_WRITE};
 pub use sharing::VolumeUpdate;
 pub use strace::Names;
@@ -88,6 +88,7 @@ pub struct Kernel {
     sharing: sharing::Sharing,
     omissions: omissions::Omissions,
     privileges: Privileges,
+    isolation: Option<Isolation>,
     /// The [`REPORT_FILE`] and what has been written to it, once there is something.
     reports: Option<(Node, Contents)>,
     losses: Vec<String>,
@@ -134,6 +135,7 @@ impl Kernel {
             if let Some(what) = self.refusal {
                 return Err(Stop::Unsupported(what.into()));
             }
+            self.network.answer_queries(&mut |host| guest.is_absent(host));
             self.network.flush(&mut || guest.fault_point(SPLIT_WRITE));
             // A delayed packet on the loopback interface arrives only now.
             if !self.forward_network_events() {

@@ -13,6 +13,7 @@ mod name_server;
 mod options;
 mod packet;
 pub(crate) mod ports;
+mod shared;
 mod tcp;
 mod udp;
 
@@ -37,6 +38,7 @@ use packet::Body;
 pub(crate) use packet::Marks;
 pub use packet::Packet;
 use ports::TimeWait;
+pub use shared::Port;
 use tcp::{Connection, State};
 pub(crate) use tcp::{Phase, SEGMENT_BYTES};
 pub(crate) use udp::Datagram;
@@ -54,6 +56,10 @@ pub struct Network {
     pub(crate) addresses: Addresses,
     /// What its name server knows.
     pub(crate) names: Arc<[(IpAddr, String)]>,
+    /// What that has yet to answer.
+    queries: Vec<Datagram>,
+    /// Whether it has only the loopback interface.
+    pub(crate) is_offline: bool,
     /// The monotonic time in nanoseconds.
     now: u64,
     pub(crate) rng: Rng,
@@ -157,6 +163,8 @@ impl Network {
             hosts,
             addresses: Addresses::default(),
             names: Arc::default(),
+            queries: Vec::new(),
+            is_offline: false,
             now: 0,
             rng,
             sockets: BTreeMap::new(),
@@ -212,7 +220,7 @@ impl Network {
     }
 
     fn is_own(&self, address: IpAddr) -> bool {
-        address.is_loopback() || self.addresses.host_of(address) == Some(self.host)
+        address.is_loopback() || self.addresses.host_of(address) == Some(self.addresses.owner(self.host))
     }
 
     pub fn listen(&mut self, id: SocketId, backlog: usize) -> Result<(), Errno> {
@@ -261,7 +269,7 @@ impl Network {
             _ => {}
         }
         // Programs connect a datagram socket to any public address to learn their own, so only its sends fail.
-        if !socket.is_datagram() && !self.is_reachable(to.ip()) {
+        if (!socket.is_datagram() || self.is_offline) && !self.is_reachable(to.ip()) {
             return Err(ENETUNREACH);
         }
         let (from, to) = self.route(id, to)?;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::overlay::{join, node_at};
-use super::{Entry, FileSystem, Node, Volume, volume_of};
+use super::{Entry, FileSystem, FileType, Node, Volume, volume_of};
 
 /// A place at which another device begins.
 #[derive(Clone)]
@@ -71,7 +71,8 @@ impl FileSystem {
     }
 
     pub(crate) fn is_read_only(&self, node: Node) -> bool {
-        self.mount_of(node).is_some_and(|point| point.mount.is_read_only)
+        let is_on_disk = || !self.inode(node).is_volatile && self.inode(node).kind != FileType::Fifo;
+        self.mount_of(node).map_or_else(|| self.has_read_only_root && is_on_disk(), |point| point.mount.is_read_only)
     }
 
     /// Returns the path and the top node of each mount of a volume.

@@ -44,10 +44,22 @@ pub enum LowerFile {
     SymbolicLink(Vec<u8>),
 }
 
+/// `S_IFIFO` of inode(7).
+const FIFO_BIT: u32 = 0o1_0000;
+
 impl LowerFile {
+    /// Returns a FIFO with these permissions. That is an empty file whose mode also has its type.
+    #[must_use]
+    pub const fn fifo(mode: u32) -> Self {
+        Self::Regular { mode: mode | FIFO_BIT, size: 0, modified: 0 }
+    }
+
     pub(super) fn inode(&self, path: &[u8], owner: Owner) -> Inode {
         let origin = Some(path.into());
         match *self {
+            Self::Regular { mode, .. } if mode & FIFO_BIT != 0 => {
+                Inode::new(FileType::Fifo, mode & !FIFO_BIT, owner, 0)
+            }
             Self::Regular { mode, size, modified } => Inode {
                 contents: Contents::hole(size),
                 origin,
@@ -62,6 +74,7 @@ impl LowerFile {
     #[must_use]
     pub fn kind(&self) -> FileType {
         match self {
+            Self::Regular { mode, .. } if mode & FIFO_BIT != 0 => FileType::Fifo,
             Self::Regular { .. } => FileType::Regular,
             Self::Directory(_) => FileType::Directory,
             Self::SymbolicLink(_) => FileType::SymbolicLink,

@@ -9,7 +9,7 @@ use rumormill_core::plan::Ending;
 
 use super::prelude::*;
 use super::process::credentials::Credentials;
-use super::process::{Process, Thread};
+use super::process::{OUTSIDE, Process, Thread};
 use super::scheduler::{Jitter, Scheduler};
 use super::{Container, Guest, NewThread, Privileges};
 use crate::driver::{Boot, Clocks};
@@ -172,6 +172,7 @@ impl Kernel {
             sharing: Default::default(),
             omissions: Default::default(),
             privileges: Privileges::default(),
+            isolation: None,
             reports: None,
             losses,
             exits: Vec::new(),
@@ -222,6 +223,9 @@ impl Kernel {
             self.files.reset_tmpfs();
         }
         self.add_command_process(pid);
+        if self.isolation.is_some() {
+            self.lead_container(pid);
+        }
         self.execute(guest, pid, command, environment)
     }
 
@@ -245,6 +249,9 @@ impl Kernel {
         self.add_process(pid, NewThread { id: pid, exit_word: 0 }, self.home());
         // The id before its own may be that of one of the server's groups.
         (self.processes[pid].group, self.processes[pid].session) = (pid, pid);
+        if self.isolation.is_some() {
+            self.processes[pid].parent = OUTSIDE;
+        }
         self.open_standard_streams(pid, false, JOB_STREAMS);
         self.execute(guest, pid, command, environment).inspect_err(|_| _ = self.end_process(guest, pid, 0))
     }

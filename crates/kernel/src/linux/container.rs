@@ -4,6 +4,7 @@ use rumormill_core::plan::Situation;
 
 use super::prelude::*;
 use super::process::credentials::Credentials;
+use super::process::{INIT, OUTSIDE};
 use super::vfs::{Access, Place};
 use crate::fs::{FileSystem, Mount, Owner};
 
@@ -22,6 +23,19 @@ pub struct Container {
     pub has_replicas: bool,
 }
 
+/// How an engine such as Docker sets a container apart. Its command may then be process [`INIT`]. With any other id,
+/// it runs under an init.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct Isolation {
+    /// Whether it can write only to its mounts.
+    pub is_read_only: bool,
+    /// Whether it has only the loopback interface.
+    pub is_offline: bool,
+    /// See setdomainname(2).
+    pub domain: Option<String>,
+}
+
 impl Container {
     pub(super) fn initial_files(&self, situation: Situation) -> FileSystem {
         let mut files = FileSystem::new(&[], Owner::ROOT, situation);
@@ -34,6 +48,29 @@ impl Container {
 }
 
 impl Kernel {
+    /// Applies these settings. No command may have started yet.
+    pub fn isolate(&mut self, isolation: Isolation) {
+        self.files.has_read_only_root = isolation.is_read_only;
+        self.network.is_offline = isolation.is_offline;
+        self.isolation = Some(isolation);
+    }
+
+    /// Gives the process of a container's command its place: see pid_namespaces(7).
+    pub(super) fn lead_container(&mut self, pid: Pid) {
+        let process = &mut self.processes[pid];
+        process.group = pid;
+        process.session = INIT;
+        if pid == INIT {
+            process.parent = OUTSIDE;
+            process.signals.is_of_init = true;
+        }
+    }
+
+    /// Whether process 1 is a container's own program.
+    pub(super) fn has_own_init(&self) -> bool {
+        self.isolation.is_some() && self.processes.contains_key(&INIT)
+    }
+
     /// Docker's DNS server answers in a random order, which spreads clients over replicas. So does each reading of
     /// the whole `/etc/hosts`.
     pub(super) fn shuffle_names(&mut self, node: Node, data: &mut Vec<u8>) {

@@ -64,6 +64,11 @@ pub trait Guest {
     fn tracer(&mut self) -> Option<&mut dyn Tracer> {
         None
     }
+
+    /// Whether the name server must deny that it knows the host with this number.
+    fn is_absent(&mut self, _host: u32) -> bool {
+        false
+    }
 }
 
 /// The clocks as a vDSO sees them: see vdso(7). Each reading advances both by 1 to

@@ -26,6 +26,12 @@ impl Kernel {
         self.network.open_ports()
     }
 
+    /// Returns the ports of all its sockets, if it [shares its network](crate::net::Addresses::shared).
+    #[must_use]
+    pub fn shared_ports(&self) -> Vec<crate::net::Port> {
+        self.network.shared_ports()
+    }
+
     /// Whether a thread is blocked in a read of its standard input.
     #[must_use]
     pub fn awaits_input(&self) -> bool {

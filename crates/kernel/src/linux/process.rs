@@ -30,8 +30,12 @@ pub type Pid = u32;
 /// The id of a thread.
 pub type Tid = u32;
 
-/// The parent of the host's command and of orphans. It is not in the table, and reaps its children at once.
+/// The parent of the host's command and of orphans. Unless it is a container's command itself, it is not in the table,
+/// and reaps its children at once.
 pub const INIT: Pid = 1;
+
+/// What a container sees of a parent outside it.
+pub const OUTSIDE: Pid = 0;
 
 #[derive(Clone)]
 pub struct Process {
@@ -166,6 +170,15 @@ impl Thread {
 }
 
 impl Kernel {
+    /// Returns a process's parent, if that is in the table.
+    pub(super) fn parent_of(&self, process: &Process) -> Option<Pid> {
+        match process.parent {
+            OUTSIDE => None,
+            INIT if !self.has_own_init() => None,
+            parent => Some(parent),
+        }
+    }
+
     pub(super) fn threads_of(&self, pid: Pid) -> Vec<Tid> {
         self.threads.keys_where(|thread| thread.process == pid)
     }

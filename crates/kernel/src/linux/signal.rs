@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use bytemuck::Pod;
 use libc::{SIGCHLD, SIGCONT, SIGKILL, SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU, SIGURG, SIGWINCH};
+use rumormill_core::facts::ExitStatus;
 
 use super::abi::{SignalAction, SignalInfo};
 use super::prelude::*;
@@ -72,6 +73,8 @@ enum Disposition {
 #[derive(Clone, Default)]
 pub struct ProcessSignals {
     actions: BTreeMap<i32, SignalAction>,
+    /// pid_namespaces(7): process 1 gets only the signals for which it has a handler.
+    pub is_of_init: bool,
     pub pending: Vec<SignalInfo>,
 }
 
@@ -83,6 +86,10 @@ impl ProcessSignals {
     fn disposition(&self, signal: i32) -> Disposition {
         match self.action(signal).handler as libc::sighandler_t {
             libc::SIG_IGN => Disposition::Ignore,
+            // On Linux, abort(3) would go on to provoke a fault. Its own signal says better what has happened.
+            libc::SIG_DFL if self.is_of_init && ExitStatus::Signal(signal).crash_signal().is_none() => {
+                Disposition::Ignore
+            }
             libc::SIG_DFL if [SIGCHLD, SIGCONT, SIGURG, SIGWINCH].contains(&signal) => Disposition::Ignore,
             libc::SIG_DFL if STOP_SIGNALS.contains(&signal) => Disposition::Stop,
             libc::SIG_DFL => Disposition::Terminate,

@@ -1,5 +1,6 @@
 //! `/proc`, `/sys` and `/dev`. Nothing in them comes from the real machine, apart from a process's own memory map.
 
+mod container;
 mod machine;
 mod processes;
 
@@ -78,11 +79,17 @@ pub fn inode_of(path: &str) -> u64 {
     hash(path) >> u32::BITS
 }
 
+/// Returns the files of `/proc` and `/sys` that do not depend on the processes.
+fn fixed_files(kernel: &Kernel) -> impl Iterator<Item = &'static (&'static str, Item)> + use<> {
+    let is_offline = kernel.network.is_offline;
+    let of_machine = machine::FILES.iter().filter(move |(path, _)| !(is_offline && path.contains("/eth0/")));
+    of_machine.chain(if kernel.isolation.is_some() { container::CONTROL_GROUP } else { &[] })
+}
+
 /// Returns the names in a directory that do not depend on the processes. One can come several times.
-fn fixed_names(directory: &str) -> impl Iterator<Item = &'static str> {
+fn fixed_names(kernel: &Kernel, directory: &str) -> impl Iterator<Item = &'static str> {
     let devices = DEVICES.map(|(path, _)| path);
-    let paths =
-        machine::FILES.iter().map(|(path, _)| *path).chain(devices).chain(LINKS.map(|it| it.0)).chain(OWN_LINKS);
+    let paths = fixed_files(kernel).map(|(path, _)| *path).chain(devices).chain(LINKS.map(|it| it.0)).chain(OWN_LINKS);
     paths.filter_map(move |path| path.strip_prefix(directory)?.strip_prefix('/')?.split('/').next())
 }
 
@@ -98,8 +105,10 @@ impl Context<'_> {
             "/proc/thread-self" => Item::Link(format!("{}/task/{}", self.pid, self.tid)),
             "/dev/fd" => Item::Magic(Place::Synthetic(format!("/proc/{}/fd", self.pid))),
             _ if let Some((_, target)) = LINKS.iter().find(|link| link.0 == path) => Item::Link((*target).into()),
-            _ if let Some((_, item)) = DEVICES.iter().chain(machine::FILES).find(is_here) => item.clone(),
-            _ => fixed_names(path).next().map(|_| Item::Directory)?,
+            _ if let Some((_, item)) = DEVICES.iter().find(is_here) => item.clone(),
+            _ if let Some((_, item)) = fixed_files(self.kernel).find(is_here) => item.clone(),
+            _ if let Some(item) = self.kernel.isolation.as_ref().and(container::item_of_init(path)) => item,
+            _ => fixed_names(self.kernel, path).next().map(|_| Item::Directory)?,
         })
     }
 
@@ -108,7 +117,7 @@ impl Context<'_> {
             return task.names_in(self.kernel, rest);
         }
         let mut names = std::collections::BTreeSet::new();
-        names.extend(fixed_names(directory).map(String::from));
+        names.extend(fixed_names(self.kernel, directory).map(String::from));
         let pids = self.kernel.processes.keys().filter(|_| directory == "/proc");
         names.into_iter().chain(pids.map(Pid::to_string)).collect()
     }

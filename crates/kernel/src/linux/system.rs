@@ -28,13 +28,14 @@ pub fn sys_getrandom(cx: &mut Context<'_>, buffer: Address, length: usize, _: Ra
 }
 
 pub fn sys_uname(cx: &mut Context<'_>, result: Pointer<SystemName>) -> Result {
+    let domain = cx.kernel.isolation.as_ref().and_then(|isolation| isolation.domain.as_deref());
     let name = SystemName {
         system: padded(b"Linux"),
         host: padded(cx.kernel.machine.name.as_bytes()),
         release: padded(RELEASE.as_bytes()),
         version: padded(b"#1 SMP"),
         machine: padded(b"x86_64"),
-        domain: padded(b"(none)"),
+        domain: padded(domain.unwrap_or("(none)").as_bytes()),
     };
     cx.write(result, name)
 }

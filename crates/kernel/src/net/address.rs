@@ -6,9 +6,14 @@ use std::sync::Arc;
 const FIRST_V4: u32 = 10 << 24;
 const FIRST_V6: u128 = 0xfd << 120;
 
-/// The IPv4 addresses of all hosts, if some have chosen theirs.
+/// The addresses of all hosts.
 #[derive(Clone, Default, Hash)]
-pub struct Addresses(Arc<[Ipv4Addr]>);
+pub struct Addresses {
+    /// Those of IPv4, if some hosts have chosen theirs.
+    chosen: Arc<[Ipv4Addr]>,
+    /// See [`Addresses::shared`].
+    owners: Arc<[u32]>,
+}
 
 impl Addresses {
     /// A host without a choice gets a free address after the lowest chosen one, so that it is in the same subnet.
@@ -17,21 +22,39 @@ impl Addresses {
         let Some(lowest) = chosen.iter().flatten().min() else { return Self::default() };
         let later = (1..).map(|step| Ipv4Addr::from_bits(lowest.to_bits().wrapping_add(step)));
         let mut free = later.filter(|address| !chosen.contains(&Some(*address)));
-        Self(chosen.iter().filter_map(|choice| choice.or_else(|| free.next())).collect())
+        let chosen = chosen.iter().filter_map(|choice| choice.or_else(|| free.next())).collect();
+        Self { chosen, owners: Arc::default() }
+    }
+
+    /// Lets hosts share their addresses, with that of loopback. `owners` has, for each host, the one whose addresses it
+    /// uses. Packets go to an owner, and the caller passes them on to the member that has their [port](super::Port).
+    #[must_use]
+    pub fn shared(self, owners: Arc<[u32]>) -> Self {
+        Self { owners, ..self }
+    }
+
+    pub(super) fn owner(&self, host: u32) -> u32 {
+        self.owners.get(host.wrapping_sub(1) as usize).copied().unwrap_or(host)
+    }
+
+    /// Returns the other hosts that have the addresses of this one.
+    pub fn sharers(&self, host: u32) -> impl Iterator<Item = u32> {
+        (1..=self.owners.len() as u32).filter(move |other| *other != host && self.owner(*other) == self.owner(host))
     }
 
     /// Returns a host's IPv4 or IPv6 address.
     #[must_use]
     pub fn of(&self, host: u32, is_v6: bool) -> IpAddr {
-        let chosen = self.0.get(host.wrapping_sub(1) as usize).filter(|_| !is_v6);
+        let host = self.owner(host);
+        let chosen = self.chosen.get(host.wrapping_sub(1) as usize).filter(|_| !is_v6);
         chosen.map_or_else(|| address_of(host, is_v6), |address| (*address).into())
     }
 
     /// Returns the number that a host with this address would have.
     pub(super) fn host_of(&self, address: IpAddr) -> Option<u32> {
         match address {
-            IpAddr::V4(address) if self.0.is_empty() => u32::from(address).checked_sub(FIRST_V4),
-            IpAddr::V4(address) => self.0.iter().position(|it| *it == address).map(|index| index as u32 + 1),
+            IpAddr::V4(address) if self.chosen.is_empty() => u32::from(address).checked_sub(FIRST_V4),
+            IpAddr::V4(address) => self.chosen.iter().position(|it| *it == address).map(|index| index as u32 + 1),
             IpAddr::V6(address) => u128::from(address).checked_sub(FIRST_V6)?.try_into().ok(),
         }
     }

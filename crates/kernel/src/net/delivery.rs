@@ -34,9 +34,16 @@ impl Network {
     }
 
     /// Handles a packet from another host.
-    pub fn receive(&mut self, host: u32, Packet { is_v6, source_port, destination_port, body }: Packet) {
-        let from = (self.addresses.of(host, is_v6), source_port).into();
-        self.deliver(from, (self.addresses.of(self.host, is_v6), destination_port).into(), body);
+    pub fn receive(&mut self, host: u32, packet: Packet) {
+        let from = SocketAddr::new(self.addresses.of(host, packet.is_v6), packet.source_port);
+        let to = SocketAddr::new(self.addresses.of(self.host, packet.is_v6), packet.destination_port);
+        if self.is_shared() && self.is_own(from.ip()) {
+            let (from, to) = self.local_ends(&packet);
+            self.looped.push_back((from, to, packet.body));
+            self.deliver_looped(None);
+        } else if !self.is_offline {
+            self.deliver(from, to, packet.body);
+        }
     }
 
     /// Moves what connections have to send to the outbox. `splits` decides whether to cut new data into two segments.
@@ -51,7 +58,10 @@ impl Network {
 
     /// Delivers a socket's packets to this host, and the answers to them, without delay.
     pub(super) fn loop_back(&mut self, id: SocketId) {
-        let mut active = Some(id);
+        self.deliver_looped(Some(id));
+    }
+
+    pub(super) fn deliver_looped(&mut self, mut active: Option<SocketId>) {
         loop {
             let remote = active.and_then(|id| self.sockets.get(&id)?.remote);
             if let Some(id) = active.filter(|_| remote.is_some_and(|remote| self.is_own(remote.ip()))) {
@@ -76,6 +86,7 @@ impl Network {
     pub(super) fn emit(&mut self, from: SocketAddr, to: SocketAddr, body: Body) {
         match self.addresses.host_of(to.ip()).filter(|_| !self.is_own(to.ip())) {
             Some(host) => self.emit_to(host, from, to, body),
+            None if self.is_for_sharer(to, &body) => self.emit_to(self.host, from, to, body),
             None => self.looped.push_back((from, to, body)),
         }
     }

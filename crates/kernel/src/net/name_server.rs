@@ -5,13 +5,17 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use simple_dns::rdata::{PTR, RData};
 use simple_dns::{CLASS, Name, Packet, PacketFlag, QTYPE, RCODE, ResourceRecord, TYPE};
 
-use super::Network;
+use super::packet::Body;
+use super::{Datagram, Network};
 
 /// Where it listens, for UDP only.
 pub const NAME_SERVER: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(127, 0, 0, 11)), 53);
 
 /// The lifetime of Docker's answers, in seconds.
 const TIME_TO_LIVE: u32 = 600;
+
+/// The most queries that wait for their answers. Further ones are dropped.
+const QUERIES_MAX: usize = 1024;
 
 /// Returns the address that a name such as `1.0.0.10.in-addr.arpa` stands for (RFC 1035, section 3.5).
 fn reversed_address(name: &str) -> Option<IpAddr> {
@@ -20,14 +24,32 @@ fn reversed_address(name: &str) -> Option<IpAddr> {
 }
 
 impl Network {
+    pub(super) fn accept_query(&mut self, query: Datagram) {
+        if self.queries.len() < QUERIES_MAX {
+            self.queries.push(query);
+        }
+    }
+
+    /// Answers the queries so far. `is_absent` says whether a host has no names for now.
+    pub(crate) fn answer_queries(&mut self, is_absent: &mut dyn FnMut(u32) -> bool) {
+        for Datagram { data, from, to, .. } in std::mem::take(&mut self.queries) {
+            if let Some(reply) = self.answer_query(&data, is_absent) {
+                self.emit(to, from, Body::Datagram { data: reply.into(), is_connected: false });
+                self.deliver_looped(None);
+            }
+        }
+    }
+
     /// Returns the reply to a query, unless that is unreadable. Like Docker's, it has addresses in a random order.
-    pub(super) fn answer_query(&mut self, query: &[u8]) -> Option<Vec<u8>> {
+    fn answer_query(&mut self, query: &[u8], is_absent: &mut dyn FnMut(u32) -> bool) -> Option<Vec<u8>> {
         let mut reply = Packet::parse(query).ok()?.into_reply();
         let question = reply.questions.first()?.clone();
         let asked = question.qname.to_string().to_ascii_lowercase();
         let address = reversed_address(&asked);
         let is_meant = |(known, name): &&(IpAddr, String)| name.eq_ignore_ascii_case(&asked) || address == Some(*known);
-        let known = Vec::from_iter(self.names.iter().filter(is_meant));
+        let mut known = Vec::from_iter(self.names.iter().filter(is_meant));
+        let host_of = |address| self.addresses.host_of(address).filter(|host| (1..=self.hosts).contains(host));
+        known.retain(|(address, _)| !host_of(*address).is_some_and(&mut *is_absent));
         let record = |(known, name): &&(IpAddr, String)| match (question.qtype, known, address) {
             (QTYPE::TYPE(TYPE::PTR), _, Some(_)) => Some(RData::PTR(PTR(Name::new_unchecked(name).into_owned()))),
             (QTYPE::TYPE(TYPE::A) | QTYPE::ANY, IpAddr::V4(known), None) => Some(RData::A((*known).into())),

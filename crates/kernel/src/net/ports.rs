@@ -55,7 +55,8 @@ impl Network {
     fn free_port(&mut self) -> Option<u16> {
         let first = self.rng.below(EPHEMERAL_PORTS.len() as u64) as usize;
         let is_free = |port: &u16| self.sockets.values().all(|it| it.local.is_none_or(|it| it.port() != *port));
-        let mut free = EPHEMERAL_PORTS.skip(first).chain(EPHEMERAL_PORTS).filter(is_free);
+        let mut free =
+            EPHEMERAL_PORTS.skip(first).chain(EPHEMERAL_PORTS).filter(|port| self.may_choose(*port)).filter(is_free);
         // Programs find a port in this way and then ask for it by its number, so one in TIME-WAIT is the last resort.
         free.clone().find(|port| self.time_waits_at(*port).next().is_none()).or_else(|| free.next())
     }
@@ -118,7 +119,7 @@ impl Network {
     /// Whether an address is that of one host of the run.
     pub(super) fn is_reachable(&self, address: IpAddr) -> bool {
         let is_host = self.addresses.host_of(address).is_some_and(|host| (1..=self.hosts).contains(&host));
-        is_host || address.is_unspecified() || address.is_loopback()
+        is_host && !self.is_offline || address.is_unspecified() || address.is_loopback()
     }
 
     /// Returns the source and the destination of a socket's packets to `to`, and binds it if necessary.

@@ -69,7 +69,7 @@ impl Network {
             Some(start) => Datagram { data: [&start.data, data].concat().into(), ..*start },
             None => {
                 let to = to.or(self.get(id)?.remote).ok_or(EDESTADDRREQ)?;
-                if !self.is_reachable(to.ip()) && !is_group(to.ip()) {
+                if !self.is_reachable(to.ip()) && (self.is_offline || !is_group(to.ip())) {
                     return Err(ENETUNREACH);
                 }
                 let (from, to) = self.route(id, to)?;
@@ -142,9 +142,7 @@ impl Network {
     pub(super) fn deliver_datagram(&mut self, datagram: Datagram, is_connected: bool) {
         let Datagram { from, to, .. } = datagram;
         if to == NAME_SERVER && !self.names.is_empty() {
-            let reply =
-                self.answer_query(&datagram.data).map(|it| Body::Datagram { data: it.into(), is_connected: false });
-            return reply.into_iter().for_each(|reply| self.emit(to, from, reply));
+            return self.accept_query(datagram);
         }
         let accepts = |it: &Socket| it.is_udp() && it.listens_at(to) && it.remote.is_none_or(|peer| peer == from);
         if !is_group(to.ip()) {

@@ -139,6 +139,7 @@ fn fork(cx: &mut Context<'_>, pid: Pid, parent: Pid, exit_signal: i32) {
         ..cx.process().clone()
     };
     child.signals.pending.clear();
+    child.signals.is_of_init = false;
     for (_, descriptor) in child.descriptors.all() {
         cx.kernel.retain_file(descriptor.file);
     }

@@ -5,7 +5,7 @@ use std::fmt;
 use libc::{ECHILD, SIGCHLD, WEXITSTATUS, WIFCONTINUED, WIFEXITED, WIFSTOPPED, WSTOPSIG, WTERMSIG};
 use rumormill_core::facts::ExitStatus;
 
-use super::{INIT, Life, Process, limits};
+use super::{INIT, Life, OUTSIDE, Process, limits};
 use crate::linux::abi::SignalInfo;
 use crate::linux::prelude::*;
 use crate::linux::signal::{ActionFlags, Target};
@@ -190,6 +190,10 @@ impl Kernel {
         for place in self.processes[pid].places() {
             self.let_go(&place);
         }
+        // pid_namespaces(7): no process outlives its init.
+        if pid == INIT && self.has_own_init() {
+            self.kill_unnoticed(guest, self.processes.keys().copied().filter(|other| *other != INIT).collect());
+        }
         self.hand_over_children(pid);
         self.hang_up_orphaned(stopped_groups);
         self.notify_pidfds(pid);
@@ -199,7 +203,7 @@ impl Kernel {
 
     /// Gives orphans to the nearest subreaper, or to init: see prctl(2).
     fn hand_over_children(&mut self, pid: Pid) {
-        let parent_of = |pid: &Pid| Some(self.processes[*pid].parent).filter(|parent| *parent != INIT);
+        let parent_of = |pid: &Pid| self.parent_of(&self.processes[*pid]);
         let mut ancestors = std::iter::successors(parent_of(&pid), parent_of);
         let reaper = ancestors.find(|it| self.processes[*it].settings.is_subreaper).unwrap_or(INIT);
         for child in self.processes.keys_where(|process| process.parent == pid && pid != INIT) {
@@ -222,7 +226,7 @@ impl Kernel {
         let has_ended = process.life == Life::Zombie;
         let signal = if has_ended { process.exit_signal } else { SIGCHLD };
         let mut is_awaited = false;
-        if parent != INIT {
+        if self.parent_of(&self.processes[pid]).is_some() {
             let action = self.processes[parent].signals.action(SIGCHLD);
             // wait(2): a parent that ignores SIGCHLD, or sets SA_NOCLDWAIT, gets no zombies.
             is_awaited = signal != SIGCHLD || !action.is_ignore() && !action.has(ActionFlags::SA_NOCLDWAIT);
@@ -251,15 +255,36 @@ impl Kernel {
         self.processes.keys_where(|_| true).into_iter().try_for_each(|pid| self.end_process(guest, pid, 0))
     }
 
+    /// Kills and reaps processes, so that their parents learn nothing of it.
+    fn kill_unnoticed(&mut self, guest: &mut dyn Guest, victims: Vec<Pid>) {
+        victims.iter().for_each(|pid| self.processes[*pid].parent = OUTSIDE);
+        for pid in victims {
+            _ = self.end_process(guest, pid, libc::SIGKILL);
+            self.processes.remove(&pid);
+        }
+    }
+
     /// Ends a job's process, and all others of its session.
     pub fn kill_job(&mut self, guest: &mut dyn Guest, job: Pid) {
-        for pid in self.processes.keys_where(|process| process.session == job) {
+        let members = self.processes.keys_where(|process| process.session == job);
+        // PostgreSQL, as process 1, would take a killed orphan for a crash of its own.
+        if self.has_own_init() {
+            return self.kill_unnoticed(guest, members);
+        }
+        for pid in members {
             _ = self.end_process(guest, pid, libc::SIGKILL);
         }
     }
 
     /// Sends a signal to the process of the host's command or, if that has ended, to the daemons that it has left.
     pub fn signal_command(&mut self, signal: i32, is_job: impl Fn(Pid) -> bool) {
+        if self.has_own_init() {
+            return match signal {
+                // pid_namespaces(7): from outside, this one is forced on it.
+                libc::SIGKILL => self.scheduler.doomed.push((INIT, signal)),
+                _ => self.send_signal(Target::Process(INIT), SignalInfo { signal, ..Zeroable::zeroed() }),
+            };
+        }
         let mut receivers = self.processes.keys_where(|process| process.parent == INIT);
         let has_first = receivers.contains(&self.first_pid);
         receivers.retain(|pid| if has_first { *pid == self.first_pid } else { !is_job(*pid) });

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{INIT, Life};
+use super::Life;
 use crate::linux::abi::SignalInfo;
 use crate::linux::prelude::*;
 use crate::linux::signal::Target;
@@ -11,7 +11,7 @@ impl Kernel {
     /// A group is orphaned unless a member's parent is in another group of its session.
     fn is_orphaned(&self, group: Pid) -> bool {
         let members = self.processes.values().filter(|it| it.group == group && it.life != Life::Zombie);
-        !members.filter(|member| member.parent != INIT).any(|member| {
+        !members.filter(|member| self.parent_of(member).is_some()).any(|member| {
             let parent = &self.processes[member.parent];
             parent.group != group && parent.session == member.session
         })

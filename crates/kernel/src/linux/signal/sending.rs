@@ -23,12 +23,17 @@ fn send(cx: &mut Context<'_>, target: Target, info: SignalInfo) -> Result {
 pub fn sys_kill(cx: &mut Context<'_>, pid: i32, signal: i32) -> Result {
     let processes = &cx.kernel.processes;
     let receivers = match pid {
-        -1 => processes.keys().copied().filter(|pid| *pid != cx.pid).collect(),
+        -1 => processes.keys().copied().filter(|pid| ![cx.pid, INIT].contains(pid)).collect(),
         0 => processes.keys_where(|process| process.group == cx.process().group),
         ..0 => processes.keys_where(|process| process.group == pid.unsigned_abs()),
-        // Init belongs to root, and has no handlers.
-        _ if pid.unsigned_abs() == INIT && cx.pid != INIT => return ensure(cx.can(Capability::KILL), EPERM),
-        _ => vec![cx.named_process(pid)?],
+        _ if pid.unsigned_abs() != INIT || processes.contains_key(&INIT) => vec![cx.named_process(pid)?],
+        // A machine's init belongs to root, and has no handlers.
+        _ if cx.kernel.isolation.is_none() => return ensure(cx.can(Capability::KILL), EPERM),
+        // Docker's passes on what it can catch.
+        _ if [libc::SIGKILL, libc::SIGSTOP].contains(&signal) || !processes.contains_key(&cx.kernel.first_pid) => {
+            return Ok(());
+        }
+        _ => vec![cx.kernel.first_pid],
     };
     let info = cx.kernel.signal_from(cx.pid, signal, libc::SI_USER);
     // It succeeds if any process gets the signal.

@@ -66,13 +66,18 @@ pub fn all(kernel: &Kernel) -> [Interface; 2] {
     [loopback, ethernet]
 }
 
+/// Returns those that programs can see.
+pub fn visible(kernel: &Kernel) -> impl Iterator<Item = Interface> {
+    all(kernel).into_iter().filter(|it| it.index == LOOPBACK_INDEX || !kernel.network.is_offline)
+}
+
 /// Returns `/proc/net/if_inet6`.
 pub fn list_v6(kernel: &Kernel) -> String {
     let line = |Interface { v6, index, prefix_v6, name, .. }| {
         let scope = if v6.is_loopback() { "10" } else { "00" };
         format!("{:032x} {index:02x} {prefix_v6:02x} {scope} 80 {name:>8}\n", v6.to_bits())
     };
-    all(kernel).map(line).concat()
+    visible(kernel).map(line).collect()
 }
 
 /// Returns `/sys/class/net/eth0/address`.
@@ -112,14 +117,14 @@ pub fn ioctl(cx: &mut Context<'_>, request: u64, argument: Pointer<InterfaceRequ
         libc::SIOCGIFNAME => asked.value.starts_with(bytes_of(&it.index)),
         _ => abi::unpadded(&asked.name) == it.name.as_bytes(),
     };
-    let interface = all(cx.kernel).into_iter().find(is_meant).ok_or(ENODEV)?;
+    let interface = visible(cx.kernel).find(is_meant).ok_or(ENODEV)?;
     cx.write(argument, interface.answer(&value(&interface)))
 }
 
 /// Without a buffer, the caller asks only for the size.
 fn list(cx: &mut Context<'_>, pointer: Pointer<InterfaceList>) -> Result {
     let list = cx.read(pointer)?;
-    let mut entries = all(cx.kernel).map(|it| it.answer(&socket_address(it.v4))).to_vec();
+    let mut entries = Vec::from_iter(visible(cx.kernel).map(|it| it.answer(&socket_address(it.v4))));
     if !list.requests.is_null() {
         entries.truncate(list.length as usize / size_of::<InterfaceRequest>());
         cx.write_array(list.requests, &entries)?;

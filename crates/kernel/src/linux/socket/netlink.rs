@@ -102,7 +102,8 @@ fn route(it: &Interface) -> Vec<u8> {
 
 /// Returns the type and the bodies of the replies to a request.
 fn answer(cx: &mut Context<'_>, kind: u16, is_dump: bool, request: &[u8]) -> Result<(u16, Vec<Vec<u8>>)> {
-    let all @ [_, ethernet] = &interfaces::all(cx.kernel);
+    let [_, ethernet] = &interfaces::all(cx.kernel);
+    let all = &Vec::from_iter(interfaces::visible(cx.kernel));
     let families = match request.first().copied().map(i32::from) {
         Some(family @ (AF_INET | AF_INET6)) => vec![family],
         _ => vec![AF_INET, AF_INET6],
