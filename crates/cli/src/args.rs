@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use rumormill_experiment::{Problem, Values};
 
+use crate::options::compose::ComposeArgs;
 use crate::{Failure, output};
 
 /// The variable that does for all commands what `--snapshot-memory` does for a local search.
@@ -47,7 +48,8 @@ pub struct JsonArgs {
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Choice {
     /// An experiment's name, a .star file, a Compose file, a .py protocol, or for run a saved .json failure; add --help for its parameters
-    pub(crate) experiment: String,
+    #[arg(required_unless_present = "file")]
+    experiment: Option<String>,
     /// Number of peers
     #[arg(long, value_name = "N")]
     pub(crate) peers: Option<String>,
@@ -69,6 +71,15 @@ pub(crate) struct Choice {
     /// Stop the run at this time on its own clock
     #[arg(long, value_name = "DURATION")]
     pub(crate) time_limit: Option<String>,
+    #[command(flatten)]
+    pub(crate) compose: ComposeArgs,
+}
+
+impl Choice {
+    /// The experiment's name or file, for which the first `-f` can stand.
+    pub(crate) fn experiment(&self) -> &str {
+        self.experiment.as_ref().or(self.compose.file.first()).map_or("", String::as_str)
+    }
 }
 
 /// The value of `--seeds`.

@@ -160,6 +160,10 @@ pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
     let log = log.unwrap_or_else(|_| tracing_subscriber::EnvFilter::new("warn"));
     let lines = tracing_subscriber::fmt().with_env_filter(log).with_writer(std::io::stderr);
     lines.with_ansi(console::colors_enabled_stderr()).init();
+    let (matches, gallery) = match options::compose::apply(&table, arguments, matches, gallery) {
+        Ok(completed) => completed,
+        Err(problem) => return exit(Err(problem.into())),
+    };
     let context = Context { registry, gallery, folders: parsed(&matches) };
     let (name, matches) = matches.subcommand().unwrap_or(("lab", &matches));
     let (command, _) = find(name).expect("the parser accepts only known commands");

@@ -1,19 +1,17 @@
 //! `rumormill explore`: searches many seeds for a failure and shrinks it.
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use rumormill_run::cluster::Work;
-use rumormill_run::{Effort, Order, Search, Step, Workbench};
+use rumormill_run::{Effort, Order, Search, Workbench};
 
 use super::args::{Choice, JsonArgs, Seeds, positive_duration, seed_range, seeds, threads};
-use super::bar::Bar;
-use super::cluster::{self, args::ClusterArgs, args::ReportArgs};
+use super::cluster::{self, args::ClusterArgs, args::ReportArgs, args::report_file};
 use super::exhaustive::ExhaustiveArgs;
 use super::interrupt::Interrupt;
 use super::run::{chosen, print_notes};
-use super::search_report::{report, show_shrinking};
-use super::{CommandResult, Context, Run, output};
+use super::search_report::{Reporter, RowCommand, SearchBar};
+use super::{CommandResult, Context, Run};
 
 /// Search many seeds for a bug, then shrink, explain and save the failure
 #[derive(clap::Parser)]
@@ -24,6 +22,7 @@ client failed, and 3 when the runs exercised too little to count as a pass, or a
 is no proof.
 
 Examples:
+  rumormill explore compose.yaml --report report.html
   rumormill explore raft --bug always-truncates
   rumormill explore flood-faults --seeds 1..1000
   rumormill explore flood-faults --seeds 1..100 --anti-entropy no
@@ -44,7 +43,7 @@ pub(crate) struct SearchArgs {
     /// The seeds to try, as in 1..1000 (inclusive) [default: 1..100, or as many as the time budget allows]
     #[arg(long, value_name = "FIRST..LAST", value_parser = seeds)]
     pub(crate) seeds: Option<Seeds>,
-    /// Try only this seed
+    /// Try only this seed, without a Compose file's table unless you add --table
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     seed: Option<u64>,
     /// Stop searching after this much wall time, as in 60s
@@ -56,6 +55,9 @@ pub(crate) struct SearchArgs {
     /// The folder in which a failing run is saved as an experiment
     #[arg(long, value_name = "DIR", default_value = "failures")]
     failures: PathBuf,
+    /// Also write the result to this file, as a self-contained HTML page
+    #[arg(long, value_name = "FILE", value_parser = report_file, conflicts_with_all = ["shard", "detach"])]
+    report: Option<PathBuf>,
     /// Try all seeds, also after a failure, and group the failures by cause; implies --no-guidance
     #[arg(long)]
     keep_going: bool,
@@ -99,30 +101,30 @@ impl SearchArgs {
         };
         let seeds = self.seeds.map(seed_range).or(self.seed.map(|seed| (seed, seed)));
         let (first, last) = seeds.unwrap_or((1, if self.time_budget.is_some() { u64::MAX } else { 100 }));
-        workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
+        let experiment = workbench.gallery.find(&order.experiment).ok();
+        experiment.iter().for_each(|it| print_notes(it, &order.values));
+        let order = &mut order.clone();
+        if self.seed.is_some() && experiment.iter().any(|it| it.is_compose_file()) {
+            order.values.entry("table".into()).or_insert(false.into());
+        }
+        let report =
+            ReportArgs { failures: self.failures.clone(), csv: None, report: self.report.clone(), json: self.json };
         if self.is_sharded() {
             let work =
                 Work::Explore { is_guided: !self.no_guidance, all: self.keep_going, time_budget: self.time_budget };
             let job = workbench.job(order, first..=last, work)?;
-            let report = ReportArgs { failures: self.failures.clone(), csv: None, json: self.json };
             return cluster::run(job, &self.cluster, thread_count, &report, workbench);
         }
-        let (interrupt, bar, tried) = (Interrupt::listen(), Bar::new(), AtomicU64::new(0));
-        let progress = |step| {
-            let Step::Tried { .. } = step else { return show_shrinking(&bar, step) };
-            let tried = tried.fetch_add(1, Ordering::Relaxed) + 1;
-            let words = || format!("{} seeds tried, {:.1} a second", output::count(tried), bar.rate(tried));
-            match self.time_budget {
-                Some(budget) => bar.set_by_time(budget, words),
-                None => bar.set(tried, (last - first).saturating_add(1), words),
-            }
-        };
+        let interrupt = Interrupt::listen();
+        let bar = SearchBar::new((last - first).saturating_add(1), self.time_budget);
         let threads = threads(thread_count);
         let search = Search { seeds: first..=last, threads, folder: &self.failures, all: self.keep_going };
         let mut effort = Effort::default();
         (effort.time_budget, effort.is_guided) = (self.time_budget, !self.no_guidance);
-        let found = workbench.search(order, &search, effort, progress, interrupt.flag());
+        let found = workbench.search(order, &search, effort, |step| bar.show(step), interrupt.flag());
         bar.clear();
-        report(&found?, self.json, &interrupt)
+        let title = experiment.as_ref().map_or(&order.experiment, |it| &it.title);
+        let command = RowCommand::new(&workbench.gallery);
+        Reporter { title, command, args: &report, workbench, interrupt: &interrupt }.report(&found?)
     }
 }

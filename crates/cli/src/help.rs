@@ -3,10 +3,11 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use clap::Command;
+use clap::{Command, FromArgMatches};
 use rumormill_experiment::{Experiment, Gallery, Kind, Parameter, Values};
 use serde_json::Value as Json;
 
+use crate::args::Choice;
 use crate::ways_in::WAYS_IN;
 use crate::{options, output};
 
@@ -44,10 +45,11 @@ pub(crate) fn print_parameters(table: &Command, arguments: &[OsString], gallery:
     let matches = table.clone().ignore_errors(true).try_get_matches_from(arguments).unwrap_or_default();
     if let Some((name, matches)) = matches.subcommand().filter(|(name, _)| options::WITH_PARAMETERS.contains(name))
         && let Some(command) = table.find_subcommand(name)
-        && let Some(experiment) = matches.get_one::<String>("experiment")
+        && let Ok(choice) = Choice::from_arg_matches(matches)
+        && !choice.experiment().is_empty()
     {
         let gallery = matches.get_one::<PathBuf>("experiments").into_iter().fold(gallery, Gallery::with_folder);
-        match gallery.find(experiment) {
+        match gallery.with_compose_options(options::compose::options_of(&choice)).find(choice.experiment()) {
             Ok(experiment) => output::line(&format!("\n{}", parameters(&experiment, command))),
             Err(problem) => output::warning(&format!("cannot list the parameters: {problem}")),
         }
@@ -74,7 +76,7 @@ fn usage(Parameter { name, kind, .. }: &Parameter, command: &Command) -> String 
         _ => "TEXT",
     };
     let option = name.replace('_', "-");
-    if options::own(command).any(|own| own == option) {
+    if options::own(command).any(|own| own == option) && !options::compose::NAMES.contains(&&*option) {
         format!("--set {name}=<{value}>")
     } else {
         format!("--{option} <{value}>")

@@ -1,5 +1,7 @@
 //! Experiment parameters as flags: `--loss 0.3` is rewritten to `--set loss=0.3` before the arguments are parsed.
 
+pub(crate) mod compose;
+
 use std::ffi::OsString;
 
 use clap::{Command, CommandFactory};
@@ -11,7 +13,7 @@ use crate::{Failure, explore::ExploreArgs, run::RunArgs};
 pub(crate) const WITH_PARAMETERS: [&str; 2] = ["run", "explore"];
 
 /// Options added after the first release. Without `--on`, an experiment parameter of the same name shadows them.
-const NEWER: [&str; 16] = [
+const NEWER: [&str; 17] = [
     "account",
     "budgets",
     "detach",
@@ -24,6 +26,7 @@ const NEWER: [&str; 16] = [
     "partition",
     "remote-binary",
     "remote-python",
+    "report",
     "shard",
     "shards",
     "slurm-option",
@@ -36,8 +39,12 @@ fn shadowed(command: &str, words: &[&str], gallery: &Gallery) -> Vec<&'static st
         words.iter().any(|word| word.strip_prefix("--").and_then(|it| it.split('=').next()) == Some(name))
     };
     // `--seed` is a newer option only for `explore`; `run` has had it since the first release.
-    let mut given: Vec<&str> =
-        NEWER.into_iter().chain((command == "explore").then_some("seed")).filter(is_given).collect();
+    let mut given: Vec<&str> = NEWER
+        .into_iter()
+        .chain(compose::NAMES)
+        .chain((command == "explore").then_some("seed"))
+        .filter(is_given)
+        .collect();
     if given.is_empty() {
         return given;
     }
@@ -46,11 +53,16 @@ fn shadowed(command: &str, words: &[&str], gallery: &Gallery) -> Vec<&'static st
         rest => rest.strip_prefix('='),
     });
     let gallery = gallery.clone().with_folder(folder.unwrap_or("experiments"));
-    let experiment = words.iter().find_map(|word| gallery.find(word).ok());
+    let (compose_files, others): (Vec<&str>, Vec<&str>) =
+        words.iter().partition(|word| Gallery::is_compose_file_name(word));
+    let experiment = others.iter().find_map(|word| gallery.find(word).ok());
     let is_parameter =
         |name: &str| experiment.as_ref().is_some_and(|it| it.parameter(&name.replace('-', "_")).is_some());
     let is_on_cluster = given.contains(&"on") && !is_parameter("on");
-    given.retain(|name| (!is_on_cluster || *name == "seed") && is_parameter(name));
+    given.retain(|name| match compose::NAMES.contains(name) {
+        true => compose_files.is_empty() || is_parameter(name),
+        false => (!is_on_cluster || *name == "seed") && is_parameter(name),
+    });
     given
 }
 
@@ -68,6 +80,7 @@ pub(crate) fn rewrite(arguments: Vec<OsString>, table: &Command, gallery: &Galle
         .filter(|name| !shadowed.contains(name))
         .chain(["help", "version"])
         .collect();
+    let has_compose_file = (place..arguments.len()).filter_map(text).any(Gallery::is_compose_file_name);
     let mut rewritten = arguments[..=place].to_vec();
     let mut rest = arguments[place + 1..].iter().peekable();
     while let Some(word) = rest.next() {
@@ -80,7 +93,7 @@ pub(crate) fn rewrite(arguments: Vec<OsString>, table: &Command, gallery: &Galle
                 rewritten.extend(rest.next().cloned());
             }
         } else {
-            let is_value = |next: &str| !next.starts_with("--") && next != "-h";
+            let is_value = |next: &str| !next.starts_with("--") && next != "-h" && !(has_compose_file && next == "-f");
             let next = || rest.next_if(|next| next.to_str().is_some_and(is_value))?.to_str();
             // An option without a value sets a boolean parameter to true.
             let value = value.or_else(next).unwrap_or("true");
@@ -113,6 +126,9 @@ fn suggest_option(problem: &Problem, command: &str) -> Option<String> {
     let typed = problem.field.as_ref()?.replace('_', "-");
     let (run, explore) = (RunArgs::command().name("run"), ExploreArgs::command().name("explore"));
     let (this, other) = if command == "run" { (run, explore) } else { (explore, run) };
+    if compose::NAMES.contains(&&*typed) {
+        return Some(format!("--{typed} is an option for a Compose file; compose(..) follows the file's x-rumormill"));
+    }
     if own(&this).any(|option| option == typed) {
         return Some(format!("--{typed} is an option of `{command}`, not a parameter"));
     }

@@ -99,7 +99,7 @@ enum ModeArg {
 
 impl Run for RunArgs {
     fn run(self, context: &Context) -> CommandResult {
-        let workbench = context.workbench()?.open(&self.choice.experiment)?;
+        let workbench = context.workbench()?.open(self.choice.experiment())?;
         let mut order = chosen(&self.choice)?;
         (order.speed, order.peers_per_process) = (self.speed.parse()?, self.peers_per_process);
         let experiment = workbench.gallery.find(&order.experiment).ok();
@@ -201,7 +201,7 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
         folder = handle.folder().map(PathBuf::from);
         controller = Some(handle.controller());
     });
-    let (file, assessment) = ended.map_err(|error| match error {
+    let (file, mut assessment) = ended.map_err(|error| match error {
         StartError::Record(error) => Failure::input(error),
         other => Failure::run(other),
     })?;
@@ -210,6 +210,9 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
     }
     if let Some(mistake) = workbench.mistake_of(&experiment, &file) {
         return Err(mistake.into());
+    }
+    if experiment.is_compose_file() {
+        assessment.iter_mut().flat_map(|it| &mut it.gaps).for_each(rumormill_sim::search::Inconclusive::omit_waiver);
     }
     let has_passed = file.outcome == Some(Outcome::Completed);
     let changes = has_passed.then(|| workbench.changes_since_saved(&experiment)).flatten();
@@ -266,7 +269,7 @@ fn sweep(args: &RunArgs, requested: &str, order: Order, workbench: &Workbench) -
     workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
     if args.cluster.on.is_some() || args.cluster.shard.is_some() {
         let job = workbench.job(&order, first..=last, Work::Sweep { parameter, points });
-        let report = ReportArgs { failures: PathBuf::new(), csv: args.csv.clone(), json: args.json };
+        let report = ReportArgs { failures: PathBuf::new(), csv: args.csv.clone(), report: None, json: args.json };
         return cluster::run(job?, &args.cluster, args.choice.threads, &report, workbench);
     }
     let sweep = Sweep { order, parameter, points, seeds: first..=last };
@@ -300,7 +303,7 @@ pub(crate) fn chosen(choice: &Choice) -> Result<Order, Failure> {
     if check.as_ref().is_none_or(|listed| !listed.is_empty()) {
         choice.skip_check.iter().for_each(|name| check.get_or_insert_default().push(format!("-{name}")));
     }
-    Ok(Order { values, time_limit, threads, check, ..Order::new(&choice.experiment) })
+    Ok(Order { values, time_limit, threads, check, ..Order::new(choice.experiment()) })
 }
 
 /// Converts the values of `--check` to property names. `None` means that the experiment's own list applies.

@@ -19,6 +19,9 @@ use super::interrupt::Interrupt;
 use super::run::pace_for_watching;
 use super::{CommandResult, Context, Exit, Failure, Folders, Run, output};
 
+/// The default names of a Compose file, in the Compose specification's order of preference.
+const COMPOSE_FILES: [&str; 4] = ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
+
 /// Start the lab: a web page for running and watching experiments
 #[derive(clap::Parser)]
 #[command(after_help = "\
@@ -58,7 +61,7 @@ impl Run for LabArgs {
         let named: Vec<NamedService> = stores.chain(trackers).collect();
         let first = named.first().copied();
         let services = ServiceOptions { named, ..ServiceOptions::default() };
-        let (mut workbench, mut order) = (context.workbench()?, None);
+        let (mut workbench, mut order) = (with_compose_file(context.workbench()?), None);
         if let Some(file) = &self.file {
             workbench = workbench.open(file)?;
             let experiment = workbench.gallery.find(file)?;
@@ -97,6 +100,17 @@ impl Run for LabArgs {
             Ok(())
         })
     }
+}
+
+/// Lists the working directory's Compose file, unless an experiment has its name. Nothing runs until the user asks.
+fn with_compose_file(mut workbench: Workbench) -> Workbench {
+    if let Some(file) = COMPOSE_FILES.into_iter().find(|file| Path::new(file).is_file())
+        && let Some((name, _)) = file.split_once('.')
+        && workbench.gallery.entries().iter().all(|entry| entry.name != name)
+    {
+        workbench.gallery = workbench.gallery.with_file(file);
+    }
+    workbench
 }
 
 impl Context {

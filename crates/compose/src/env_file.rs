@@ -8,28 +8,34 @@ use crate::notes::Notes;
 
 pub(crate) type Variables = BTreeMap<String, String>;
 
-/// Adds the file's variables to `variables`. In substitutions, `outer` wins over them.
-pub(crate) fn parse(text: &str, outer: Lookup, variables: &mut Variables, notes: &Notes) -> Result<()> {
-    let mut interpolation = Interpolation::new(notes);
-    let mut lines = text.lines().zip(1..);
-    while let Some((statement, line)) = lines.next() {
-        let Some((name, value)) = assignment(statement, &['=', ':'], line)? else { continue };
-        let Some(value) = value else {
-            variables.extend(outer(name).map(|value| (name.to_owned(), value)));
-            continue;
-        };
-        let value = value.trim_start();
-        let template = match value.chars().next() {
-            Some(quote @ ('"' | '\'')) => {
-                let continuation = lines.by_ref().flat_map(|(text, _)| "\n".chars().chain(text.chars()));
-                let unclosed = || Error::new(line, format!("the value of {name} does not end"), format!("add {quote}"));
-                unquote(value.chars().skip(1).chain(continuation), quote).ok_or_else(unclosed)?
+/// Adds the variables of the text of `file` to `variables`. In substitutions, `outer` wins over them.
+pub(crate) fn parse(text: &str, file: &str, outer: Lookup, variables: &mut Variables, notes: &Notes) -> Result<()> {
+    let mut interpolation = Interpolation::new(file, notes);
+    let (mut rest, mut line) = (text, 1);
+    while !rest.is_empty() {
+        let (statement, next_lines) = rest.split_once('\n').unwrap_or((rest, ""));
+        let (name, value) = assignment(statement, &['=', ':'], line)?.unzip();
+        let (template, after) = match value.flatten().map(str::trim_start) {
+            // A value in quotes can have several lines, and another statement can follow it.
+            Some(value) if value.starts_with(['"', '\'']) => {
+                let unclosed = || {
+                    let what = format!("the value of {} does not end", name.unwrap_or_default());
+                    Error::new(line, what, format!("add {}", &value[..1]))
+                };
+                let (value, after) = unquote(&rest[statement.len() - value.len()..]).ok_or_else(unclosed)?;
+                (Some(value), after)
             }
-            _ => value.split_once(" #").map_or(value, |(value, _comment)| value).trim_end().to_owned(),
+            Some(value) => {
+                let value = value.split_once(" #").map_or(value, |(value, _comment)| value);
+                (Some(value.trim_end().to_owned()), next_lines)
+            }
+            None => (None, next_lines),
         };
         let lookup = |name: &str| outer(name).or_else(|| variables.get(name).cloned());
-        let value = interpolation.text(&template, line, &lookup)?;
-        variables.insert(name.to_owned(), value);
+        let value = template.map(|template| interpolation.text(&template, line, &lookup)).transpose()?;
+        variables.extend(name.and_then(|name| Some((name.to_owned(), value.or_else(|| outer(name))?))));
+        line += rest[..rest.len() - after.len()].matches('\n').count() as u32;
+        rest = after;
     }
     Ok(())
 }
@@ -61,8 +67,10 @@ fn assignment<'a>(statement: &'a str, separators: &[char], line: u32) -> Result<
     Ok(Some((name, value)))
 }
 
-/// Reads up to the closing quote, and doubles the dollar signs that are meant literally.
-fn unquote(mut characters: impl Iterator<Item = char>, quote: char) -> Option<String> {
+/// Returns the value in the quotes with which `text` starts, and the rest. Doubles the dollar signs that are literal.
+fn unquote(text: &str) -> Option<(String, &str)> {
+    let mut characters = text.chars();
+    let quote = characters.next()?;
     let is_literal = quote == '\'';
     let mut value = String::new();
     loop {
@@ -81,7 +89,9 @@ fn unquote(mut characters: impl Iterator<Item = char>, quote: char) -> Option<St
                 '$' => value.push_str("$$"),
                 escaped => value.extend(['\\', escaped]),
             },
-            next if next == quote => return Some(if is_literal { value.replace('$', "$$") } else { value }),
+            next if next == quote => {
+                return Some((if is_literal { value.replace('$', "$$") } else { value }, characters.as_str()));
+            }
             next => value.push(next),
         }
     }

@@ -3,7 +3,6 @@
 use crate::env_file::{self, Variables};
 use crate::error::Result;
 use crate::node::Node;
-use crate::notes::Notes;
 use crate::project::Context;
 use crate::secrets::RAW;
 use crate::{files, keys};
@@ -17,7 +16,7 @@ pub(crate) fn read(service: &Node, context: &Context) -> Result<Variables> {
         }
         if !entry.is_null() {
             declared.insert(entry.key.clone(), entry.text()?.to_owned());
-        } else if let Some(value) = (context.lookup)(&entry.key) {
+        } else if let Some(value) = context.shell.value(&entry.source.defaults, &entry.key) {
             declared.insert(entry.key, value);
         } else {
             unset.push(entry.key);
@@ -47,23 +46,20 @@ fn add_file(item: &Node, declared: &Variables, variables: &mut Variables, contex
             _ => Err(item.error(format!("{written} does not exist"), "create it, or add required: false")),
         };
     }
-    let text = files::read(&path)?;
-    let outer = |name: &str| (context.lookup)(name).or_else(|| declared.get(name).cloned());
-    let notes = Notes::default();
+    // The usual way to turn an env file off is `${FILE:-/dev/null}`.
+    let text = if written == "/dev/null" { String::new() } else { files::read(&path)? };
+    let outer = |name: &str| context.shell.value(&item.source.defaults, name).or_else(|| declared.get(name).cloned());
     let before = variables.clone();
     let parsed = match item.get("format") {
-        None => env_file::parse(&text, &outer, variables, &notes),
+        None => env_file::parse(&text, &context.paths.short_name(&path), &outer, variables, context.notes),
         Some(format) if format.text()? == "raw" => env_file::parse_raw(&text, &outer, variables),
         Some(format) => return Err(format.expected("raw, or no format")),
     };
-    for note in notes.into_texts(written) {
-        context.notes.add(item.line, note);
-    }
     parsed.map_err(|error| error.in_file(&path))?;
     let file = format!("{}{}", if item.get("format").is_some() { RAW } else { "" }, context.paths.relative(&path));
     let all = variables.clone();
     for (name, value) in variables.iter_mut().filter(|(name, value)| before.get(*name) != Some(value)) {
-        *value = context.concealer.screen(name, std::mem::take(value), Some(&file), &all);
+        *value = context.shell.concealer.screen(name, std::mem::take(value), Some(&file), &all);
     }
     Ok(())
 }

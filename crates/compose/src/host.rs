@@ -10,6 +10,11 @@ use serde::Serialize;
 pub(crate) struct ServiceHost {
     pub name: String,
     pub image: String,
+    #[serde(skip_serializing_if = "Not::not")]
+    pub is_built: bool,
+    /// Further names that its image may have.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub other_images: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub image_folder: Option<String>,
     /// Always set: the texts of a service have no placeholders, and it is not its own judge.
@@ -33,6 +38,11 @@ pub(crate) struct ServiceHost {
     pub working_dir: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hostname: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub domainname: Option<String>,
+    /// The host whose network it shares, or `host` or `none`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub network_of: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub aliases: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -42,7 +52,14 @@ pub(crate) struct ServiceHost {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub restart: Option<Restart>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    pub restarts_max: Option<u32>,
+    #[serde(skip_serializing_if = "Not::not")]
+    pub init: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub stop_signal: Option<String>,
+    /// In seconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stop_grace_period: Option<f64>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub after: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -55,8 +72,18 @@ pub(crate) struct ServiceHost {
     pub post_start: Vec<Vec<String>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub mounts: Vec<Mount>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub volumes_from: Vec<VolumesFrom>,
+    #[serde(skip_serializing_if = "Not::not")]
+    pub read_only: bool,
     #[serde(skip_serializing_if = "Not::not")]
     pub is_server: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub test: Option<Test>,
+    #[serde(skip_serializing_if = "Not::not")]
+    pub role_check: bool,
+    #[serde(skip_serializing_if = "Not::not")]
+    pub may_die: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
 }
@@ -67,6 +94,14 @@ impl ServiceHost {
             self.aliases.push(alias);
         }
     }
+}
+
+/// The team's tests: the service's own command, or another that runs in it.
+#[derive(Clone, Serialize)]
+#[serde(untagged)]
+pub(crate) enum Test {
+    Own(bool),
+    Command(Vec<String>),
 }
 
 #[derive(Clone, Copy, Serialize)]
@@ -90,6 +125,12 @@ pub(crate) enum Ready {
         interval: Option<f64>,
         #[serde(skip_serializing_if = "Option::is_none")]
         timeout: Option<f64>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        retries: Option<u32>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        start_period: Option<f64>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        start_interval: Option<f64>,
     },
 }
 
@@ -99,6 +140,8 @@ pub(crate) struct Mount {
     /// `None` is an anonymous volume.
     #[serde(flatten)]
     pub content: Option<Content>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub subpath: Option<String>,
     #[serde(skip_serializing_if = "Not::not")]
     pub read_only: bool,
     /// Whether output that has the contents of its source is to be masked.
@@ -112,7 +155,15 @@ pub(crate) enum Content {
     Volume(String),
     Source(String),
     Text(String),
+    Device(String),
     Tmpfs(bool),
+}
+
+#[derive(Clone, Serialize)]
+pub(crate) struct VolumesFrom {
+    pub host: String,
+    #[serde(skip_serializing_if = "Not::not")]
+    pub read_only: bool,
 }
 
 fn as_false<S: serde::Serializer>(serializer: S) -> Result<S::Ok, S::Error> {

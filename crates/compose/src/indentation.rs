@@ -1,7 +1,6 @@
-//! Indents the continuation lines of brackets and quotes.
+//! Indents the continuation lines of brackets and quotes, and sets comments apart from them.
 //!
-//! YAML 1.2 wants them deeper than their key, and our parser insists. Compose's does not, so people write them anyhow.
-//! Their leading spaces have no meaning.
+//! YAML 1.2 wants these spaces, and our parser insists. Compose's does not, so people leave them out. They have no meaning.
 
 use saphyr_parser::Parser;
 
@@ -33,6 +32,11 @@ fn repair_first(text: &str) -> Option<String> {
             let (opening, rest) = rest.split_at(start + quote.len_utf8());
             let (scalar, after) = rest.split_at(closing_quote(rest, quote)?);
             Some(format!("{before}{opening}{}{after}", scalar.replace('\n', "\n ")))
+        }
+        "comments must be separated from other tokens by whitespace"
+        | "invalid trailing content after double-quoted scalar" => {
+            let (start, _) = rest.char_indices().nth(error.marker().col()).filter(|(_, next)| *next == '#')?;
+            Some(format!("{before}{} {}", &rest[..start], &rest[start..]))
         }
         _ => None,
     }

@@ -13,14 +13,15 @@ pub(crate) type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// The substitutions in one file.
 pub(crate) struct Interpolation<'a> {
+    file: &'a str,
     notes: &'a Notes,
     line: u32,
     substituted_bytes: usize,
 }
 
 impl<'a> Interpolation<'a> {
-    pub(crate) fn new(notes: &'a Notes) -> Self {
-        Self { notes, line: 0, substituted_bytes: 0 }
+    pub(crate) fn new(file: &'a str, notes: &'a Notes) -> Self {
+        Self { file, notes, line: 0, substituted_bytes: 0 }
     }
 
     /// Substitutes in all values. Keys stay as they are.
@@ -72,7 +73,7 @@ impl<'a> Interpolation<'a> {
         let value = lookup(name);
         if modifier.is_empty() {
             if value.is_none() {
-                self.notes.add(self.line, format!("the variable {name} is not set, and counts as empty"));
+                self.notes.add_at(self.file, self.line, format!("the variable {name} is not set, and counts as empty"));
             }
             return Ok(value.unwrap_or_default());
         }

@@ -19,7 +19,7 @@ pub(crate) fn hook(hook: &Node, host: &ServiceHost, context: &Context) -> Result
     let user = hook.text_at("user")?;
     let assumes_root = host.user.is_none() && matches!(user.as_deref(), Some("root" | "0" | "root:root" | "0:0"));
     if assumes_root {
-        context.notes.add(hook.require("user")?.line, "post_start runs as the image's user, even if that is not root");
+        context.notes.add(hook.require("user")?, "post_start runs as the image's user, even if that is not root");
     }
     let differences = [
         ("user", user.is_some() && user != host.user && !assumes_root),
@@ -29,7 +29,7 @@ pub(crate) fn hook(hook: &Node, host: &ServiceHost, context: &Context) -> Result
     ];
     if let Some((key, _)) = differences.into_iter().find(|(_, differs)| *differs) {
         let what = format!("post_start.{key} differs from the service's, which is not supported");
-        return Err(hook.require(key)?.error(what, "move it from the hook to the service"));
+        context.notes.refuse(hook.require(key)?, what, "move it from the hook to the service");
     }
     let command = words::read(hook.require("command")?, context.notes)?;
     if command.is_empty() {
@@ -57,36 +57,49 @@ pub(crate) fn health_check(check: &Node, notes: &Notes) -> Result<Ready> {
             return Err(check.require("test")?.error("healthcheck.test has none of the three forms", advice));
         }
     };
-    Ok(Ready::Check { command, interval: seconds(check, "interval")?, timeout: seconds(check, "timeout")? })
+    Ok(Ready::Check {
+        command,
+        interval: seconds(check, "interval")?,
+        timeout: seconds(check, "timeout")?,
+        retries: check.count_at("retries")?.filter(|count| *count > 0),
+        start_period: seconds(check, "start_period")?,
+        start_interval: seconds(check, "start_interval")?,
+    })
 }
 
+/// A time in a health check. To Docker, zero means the image's value.
 fn seconds(check: &Node, key: &str) -> Result<Option<f64>> {
-    let Some(node) = check.get(key) else { return Ok(None) };
-    let duration = humantime::parse_duration(node.text()?).map_err(|_| node.expected("a time such as 5s or 1m30s"))?;
-    // To Docker, zero means the image's value.
-    Ok((!duration.is_zero()).then_some(duration.as_secs_f64()))
+    Ok(check.get(key).map(duration).transpose()?.filter(|seconds| *seconds > 0.0))
 }
 
-pub(crate) fn restart(service: &Node, notes: &Notes) -> Result<Option<Restart>> {
+/// In seconds.
+pub(crate) fn duration(node: &Node) -> Result<f64> {
+    let time = humantime::parse_duration(node.text()?).map_err(|_| node.expected("a time such as 5s or 1m30s"))?;
+    Ok(time.as_secs_f64())
+}
+
+/// The policy, and how often it applies.
+pub(crate) fn restart(service: &Node, notes: &Notes) -> Result<(Option<Restart>, Option<u32>)> {
     // By the specification, `restart` counts only without this policy.
     if let Some(policy) = service.get("deploy").and_then(|deploy| deploy.get("restart_policy")) {
         keys::RESTART_POLICY.check(policy, notes)?;
-        return policy.get("condition").map_or(Ok(Some(Restart::Always)), |node| restart_condition(node, notes));
+        let (restart, _) = policy.get("condition").map_or(Ok((Some(Restart::Always), None)), restart_condition)?;
+        let is_limited = matches!(restart, Some(Restart::OnFailure));
+        return Ok((restart, policy.count_at("max_attempts")?.filter(|_| is_limited)));
     }
-    service.get("restart").map_or(Ok(None), |node| restart_condition(node, notes))
+    service.get("restart").map_or(Ok((None, None)), restart_condition)
 }
 
-fn restart_condition(node: &Node, notes: &Notes) -> Result<Option<Restart>> {
+fn restart_condition(node: &Node) -> Result<(Option<Restart>, Option<u32>)> {
     match node.text()? {
-        "" => Ok(None),
-        "no" | "none" | "false" => Ok(Some(Restart::No)),
-        "always" | "unless-stopped" | "any" => Ok(Some(Restart::Always)),
-        "on-failure" => Ok(Some(Restart::OnFailure)),
-        limited if limited.starts_with("on-failure:") => {
-            notes.ignore(node.line, "the limit on restarts");
-            Ok(Some(Restart::OnFailure))
+        "" => Ok((None, None)),
+        "no" | "none" | "false" => Ok((Some(Restart::No), None)),
+        "always" | "unless-stopped" | "any" => Ok((Some(Restart::Always), None)),
+        "on-failure" => Ok((Some(Restart::OnFailure), None)),
+        text if let Some(Ok(count)) = text.strip_prefix("on-failure:").map(str::parse) => {
+            Ok((Some(Restart::OnFailure), Some(count)))
         }
-        _ => Err(node.expected("no, on-failure, always or unless-stopped")),
+        _ => Err(node.expected("no, on-failure, on-failure:3, always or unless-stopped")),
     }
 }
 

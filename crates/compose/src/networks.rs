@@ -12,34 +12,48 @@ use crate::service::Service;
 
 const DEFAULT_NETWORK: &str = "default";
 
-/// Gives each service its aliases, address and extra hosts.
-pub(crate) fn connect(services: &mut [Service], context: &Context) -> Result<()> {
-    let mut owners = BTreeMap::new();
-    let mut memberships: Vec<BTreeSet<String>> = Vec::new();
-    for service in services {
-        let attachments = attachments(service.node)?;
+/// What the services so far have joined.
+#[derive(Default)]
+pub(crate) struct Network {
+    owners: BTreeMap<Ipv4Addr, String>,
+    memberships: Vec<BTreeSet<String>>,
+}
+
+impl Network {
+    /// Gives a service its aliases, address and extra hosts.
+    pub(crate) fn connect<'a>(&mut self, mut service: Service<'a>, context: &Context) -> Result<Service<'a>> {
+        let node = service.node;
+        service.host.extra_hosts = extra_hosts(node, context)?;
+        if let Some(mode) = node.text_at("network_mode")?.filter(|mode| mode == "host" || mode == "none") {
+            if mode == "host" && context.section("services")?.iter().any(|other| other.get("ports").is_some()) {
+                let text = "with network_mode: host, other services' ports are at their names, and not at localhost";
+                context.notes.add(node.require("network_mode")?, text);
+            }
+            service.host.network_of = Some(mode);
+        }
+        let attachments = attachments(node)?;
         for attachment in &attachments {
             keys::ATTACHMENT.check(attachment, context.notes)?;
-            add_aliases(&mut service.host, service.node, attachment, context)?;
+            add_aliases(&mut service.host, node, attachment, context)?;
             if attachment.text_at("ipv4_address")?.is_some() {
-                assign(service, attachment.require("ipv4_address")?, &mut owners)?;
+                assign(&mut service, attachment.require("ipv4_address")?, &mut self.owners, context)?;
             }
         }
-        let networks = attachments.into_iter().map(|attachment| attachment.key).collect();
-        if memberships.iter().any(|other| other.is_disjoint(&networks)) {
-            let place = service.node.get("networks").unwrap_or(service.node);
-            context.notes.ignore(place.line, "the separation of networks");
+        if node.get("network_mode").is_none() {
+            let networks = attachments.into_iter().map(|attachment| attachment.key).collect();
+            if self.memberships.iter().any(|other| other.is_disjoint(&networks)) {
+                context.notes.ignore(node.get("networks").unwrap_or(node), "the separation of networks");
+            }
+            self.memberships.push(networks);
         }
-        memberships.push(networks);
-        service.host.extra_hosts = extra_hosts(service.node, context)?;
+        Ok(service)
     }
-    Ok(())
 }
 
 fn attachments(service: &Node) -> Result<Vec<Node>> {
     let mut attachments = service.pairs_at("networks", &[])?;
     if attachments.is_empty() {
-        attachments.push(Node { key: DEFAULT_NETWORK.to_owned(), line: service.line, value: Value::Null });
+        attachments.push(Node { key: DEFAULT_NETWORK.to_owned(), ..service.with_value(Value::Null) });
     }
     Ok(attachments)
 }
@@ -60,11 +74,11 @@ fn add_aliases(host: &mut ServiceHost, service: &Node, attachment: &Node, contex
     Ok(())
 }
 
-/// Docker's name for a network that the file declares.
+/// Docker's name for a network.
 fn network_name(attachment: &Node, context: &Context) -> Result<Option<String>> {
     let key = &attachment.key;
     let definition = match context.definition("networks", key, attachment) {
-        Err(_) if key == DEFAULT_NETWORK => return Ok(None),
+        Err(_) if key == DEFAULT_NETWORK => return Ok(Some(format!("{}_{key}", context.name))),
         definition => definition?,
     };
     keys::NETWORK.check(definition, context.notes)?;
@@ -76,14 +90,19 @@ fn network_name(attachment: &Node, context: &Context) -> Result<Option<String>> 
     Ok(Some(definition.text_at("name")?.unwrap_or(default)))
 }
 
-fn assign(service: &mut Service, written: &Node, owners: &mut BTreeMap<Ipv4Addr, String>) -> Result<()> {
+fn assign(
+    service: &mut Service,
+    written: &Node,
+    owners: &mut BTreeMap<Ipv4Addr, String>,
+    context: &Context,
+) -> Result<()> {
     let address = written.text()?.parse().map_err(|_| written.expected("an address such as 10.20.0.2"))?;
     let name = &service.node.key;
     if service.replicas > 1 {
         return Err(written.error(format!("the replicas of {name} cannot share an address"), "remove ipv4_address"));
     }
     if service.host.address.replace(address).is_some_and(|earlier| earlier != address) {
-        return Err(written.error(format!("{name} has two addresses"), "keep one: all hosts share one network"));
+        context.notes.refuse(written, "it has two addresses", "keep one: all hosts share one network");
     }
     match owners.insert(address, name.clone()) {
         Some(owner) if owner != *name => {
@@ -96,14 +115,14 @@ fn assign(service: &mut Service, written: &Node, owners: &mut BTreeMap<Ipv4Addr,
 fn extra_hosts(service: &Node, context: &Context) -> Result<BTreeMap<String, IpAddr>> {
     let mut hosts = BTreeMap::new();
     for entry in service.pairs_at("extra_hosts", &['=', ':'])? {
-        for text in entry.texts()? {
+        for text in entry.texts()?.iter().flat_map(|addresses| addresses.split(',')) {
             if text == "host-gateway" {
-                context.notes.ignore(entry.line, "host-gateway in extra_hosts");
+                context.notes.ignore(&entry, "host-gateway in extra_hosts");
                 continue;
             }
             let address: IpAddr = text.trim_matches(['[', ']']).parse().map_err(|_| entry.expected("an IP address"))?;
             if *hosts.entry(entry.key.clone()).or_insert(address) != address {
-                context.notes.ignore(entry.line, "a name's second address in extra_hosts");
+                context.notes.ignore(&entry, "a name's second address in extra_hosts");
             }
         }
     }

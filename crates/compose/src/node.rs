@@ -1,14 +1,40 @@
 //! A YAML value with its key and line, and its conversion to the types of the specification.
 
+use std::path::PathBuf;
+use std::rc::Rc;
+
 use crate::error::{Error, Result};
+use crate::variables::Defaults;
+
+/// The file of a value, with what its texts refer to.
+pub(crate) struct Source {
+    pub path: PathBuf,
+    /// What warnings call it.
+    pub name: String,
+    /// Where its relative paths start, which for an override file is not its own folder.
+    pub folder: PathBuf,
+    pub defaults: Rc<Defaults>,
+}
 
 #[derive(Clone)]
 pub(crate) struct Node {
     /// The key of the value, or of the list that it is in.
     pub key: String,
+    pub source: Rc<Source>,
     /// The line of the key, or of the list's item.
     pub line: u32,
     pub value: Value,
+    /// Whether YAML takes its text for a number or a Boolean.
+    pub is_literal: bool,
+    pub tag: Tag,
+}
+
+/// Compose's own YAML tags, which say how a value is merged into that of an earlier file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tag {
+    None,
+    Override,
+    Reset,
 }
 
 #[derive(Clone)]
@@ -21,7 +47,13 @@ pub(crate) enum Value {
 
 impl Node {
     pub(crate) fn error(&self, what: impl Into<String>, advice: impl Into<String>) -> Error {
-        Error::new(self.line, what, advice)
+        Error::new(self.line, what, advice).in_file(&self.source.path)
+    }
+
+    /// Another value at the same place.
+    pub(crate) fn with_value(&self, value: Value) -> Self {
+        let (key, source) = (self.key.clone(), Rc::clone(&self.source));
+        Self { key, source, line: self.line, value, is_literal: false, tag: self.tag }
     }
 
     pub(crate) fn expected(&self, form: &str) -> Error {
@@ -46,6 +78,36 @@ impl Node {
     pub(crate) fn get(&self, key: &str) -> Option<&Node> {
         let Value::Map(entries) = &self.value else { return None };
         entries.iter().find(|entry| entry.key == key && !entry.is_null())
+    }
+
+    pub(crate) fn get_mut(&mut self, key: &str) -> Option<&mut Node> {
+        let Value::Map(entries) = &mut self.value else { return None };
+        entries.iter_mut().find(|entry| entry.key == key)
+    }
+
+    pub(crate) fn remove(&mut self, key: &str) -> Option<Node> {
+        let Value::Map(entries) = &mut self.value else { return None };
+        Some(entries.remove(entries.iter().position(|entry| entry.key == key)?))
+    }
+
+    pub(crate) fn children_mut(&mut self) -> &mut [Node] {
+        match &mut self.value {
+            Value::List(children) | Value::Map(children) => children,
+            _ => &mut [],
+        }
+    }
+
+    pub(crate) fn to_json(&self) -> serde_json::Value {
+        match &self.value {
+            Value::Null => serde_json::Value::Null,
+            Value::Text(text) => text.parse().ok().filter(|_| self.is_literal).unwrap_or_else(|| text.as_str().into()),
+            Value::List(items) => items.iter().map(Node::to_json).collect(),
+            Value::Map(entries) => entries.iter().map(|entry| (entry.key.clone(), entry.to_json())).collect(),
+        }
+    }
+
+    pub(crate) fn count_at(&self, key: &str) -> Result<Option<u32>> {
+        self.get(key).map(|node| node.text()?.parse().map_err(|_| node.expected("a whole number"))).transpose()
     }
 
     pub(crate) fn require(&self, key: &str) -> Result<&Node> {
@@ -87,6 +149,11 @@ impl Node {
         }
     }
 
+    pub(crate) fn into_entries(self) -> Result<Vec<Node>> {
+        self.entries()?;
+        Ok(if let Value::Map(entries) = self.value { entries } else { Vec::new() })
+    }
+
     /// The items of a list. Any other value is a list of one.
     pub(crate) fn items(&self) -> &[Node] {
         match &self.value {
@@ -108,8 +175,8 @@ impl Node {
     }
 
     /// The entries of a mapping that may also be a list of names, each perhaps with a separator and a value.
-    pub(crate) fn pairs_at(&self, key: &str, separators: &[char]) -> Result<Vec<Node>> {
-        if let Some(Node { value: Value::Map(entries), .. }) = self.get(key) {
+    pub(crate) fn pairs(&self, separators: &[char]) -> Result<Vec<Node>> {
+        if let Value::Map(entries) = &self.value {
             return Ok(entries.clone());
         }
         let pair = |item: &Node| {
@@ -118,8 +185,12 @@ impl Node {
                 Some((name, value)) => (name, Value::Text(value.to_owned())),
                 None => (text, Value::Null),
             };
-            Ok(Node { key: name.to_owned(), line: item.line, value })
+            Ok(Node { key: name.to_owned(), value, ..item.clone() })
         };
-        self.items_at(key).iter().map(pair).collect()
+        self.items().iter().map(pair).collect()
+    }
+
+    pub(crate) fn pairs_at(&self, key: &str, separators: &[char]) -> Result<Vec<Node>> {
+        self.get(key).map_or(Ok(Vec::new()), |node| node.pairs(separators))
     }
 }

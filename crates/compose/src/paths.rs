@@ -35,22 +35,32 @@ impl Paths {
         let path = match (Path::new(written).strip_prefix("~"), &self.home) {
             (Ok(rest), Some(home)) => Path::new(home).join(rest),
             (Ok(_), None) => return Err(place.error("~ needs the variable HOME", "set it, or write the whole path")),
-            (Err(_), _) => self.project.join(written),
+            (Err(_), _) => place.source.folder.join(written),
         };
         Ok(normalize(&path))
     }
 
-    /// The source of a bind mount, which need not exist.
-    pub(crate) fn source(&self, written: &str, place: &Node) -> Result<String> {
+    /// The absolute path of a file that the command line names.
+    pub(crate) fn absolute(&self, file: &Path) -> PathBuf {
+        let folder = real_folder(file.parent().unwrap_or(file)).unwrap_or_default();
+        folder.join(file.file_name().unwrap_or_default())
+    }
+
+    /// What warnings call a file: its path from the project's folder, if it is in that.
+    pub(crate) fn short_name(&self, file: &Path) -> String {
+        self.absolute(file).strip_prefix(&self.project).unwrap_or(file).display().to_string()
+    }
+
+    /// The source of a bind mount, which need not exist. It is `None` if a copy would be useless.
+    pub(crate) fn source(&self, written: &str, place: &Node) -> Result<Option<String>> {
         let path = self.resolve(written, place)?;
         let real = path.canonicalize().unwrap_or_else(|_| path.clone());
         if is_special(&path) || is_special(&real) {
-            let what = format!("{written} is a socket, a device or a part of the kernel, and cannot be copied");
-            return Err(place.error(what, "remove the mount, or put the service in a profile"));
+            return Ok(None);
         }
         let is_absolute = written.starts_with(['/', '~']);
         let spelling = if is_absolute { path.display().to_string() } else { self.relative(&path) };
-        Ok(self.spellings.borrow_mut().entry(real).or_insert(spelling).clone())
+        Ok(Some(self.spellings.borrow_mut().entry(real).or_insert(spelling).clone()))
     }
 
     pub(crate) fn relative(&self, path: &Path) -> String {

@@ -1,40 +1,43 @@
-//! Takes a whole file through the stages: variables, profiles, services, networks and dependencies.
+//! Takes a whole project through the stages: files, profiles, services, networks and dependencies.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
-use crate::env_file::{self, Variables};
-use crate::error::{Result, suggest};
+use crate::error::{Error, Result, suggest};
 use crate::host::ServiceHost;
 use crate::interpolation::{Interpolation, Lookup};
+use crate::load::Loader;
 use crate::node::Node;
 use crate::notes::Notes;
+use crate::obstacles::Obstacles;
+use crate::options::{self, EXTENSION, Options, Selection};
 use crate::paths::Paths;
 use crate::secrets::Concealer;
 use crate::service::Service;
-use crate::{dependencies, files, indentation, keys, networks, yaml};
+use crate::variables::{PROJECT_NAME, Shell};
+use crate::{Stack, dependencies, discovery, networks};
 
 /// A file with more services and replicas is refused.
 pub(crate) const HOSTS_MAX: usize = 256;
-const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
-pub(crate) const DOT_ENV: &str = ".env";
 
 /// What the services of a file have in common.
 pub(crate) struct Context<'a> {
     root: &'a Node,
     pub name: &'a str,
-    /// Gives references in place of credentials.
-    pub lookup: Lookup<'a>,
-    /// Gives one in any case.
-    pub lookup_secret: Lookup<'a>,
-    pub concealer: &'a Concealer,
+    pub shell: &'a Shell<'a>,
+    pub selection: &'a Selection,
     pub paths: &'a Paths,
     pub notes: &'a Notes,
 }
 
 impl Context<'_> {
+    pub(crate) fn section(&self, section: &str) -> Result<&[Node]> {
+        Ok(self.root.get(section).map(Node::entries).transpose()?.unwrap_or_default())
+    }
+
     /// The entry of a top-level section to which `place` refers.
     pub(crate) fn definition(&self, section: &str, name: &str, place: &Node) -> Result<&Node> {
-        let entries = self.root.get(section).map(Node::entries).transpose()?.unwrap_or_default();
+        let entries = self.section(section)?;
         entries.iter().find(|entry| entry.key == name).ok_or_else(|| {
             let known = entries.iter().map(|entry| entry.key.as_str());
             let advice = suggest(name, known, &format!("add it under the top-level key {section}"));
@@ -43,60 +46,53 @@ impl Context<'_> {
     }
 }
 
-pub(crate) fn read(file: &Path, folder: &Path, variables: Lookup, concealer: Concealer) -> Result<Vec<ServiceHost>> {
-    let mut root = yaml::parse(&indentation::repair(files::read(file)?))?;
-    let paths = Paths::new(file, folder, variables("HOME"))?;
-    let (defaults, default_notes) = dot_env(&file.with_file_name(DOT_ENV), variables)?;
-    let defaults_path = paths.relative(&paths.project.join(DOT_ENV));
-    let find = |variable: &str| match variables(variable) {
-        Some(value) => Some((value, None)),
-        None => Some((defaults.get(variable)?.clone(), Some(&*defaults_path))),
-    };
-    let lookup = |name: &str| find(name).map(|(value, file)| concealer.screen(name, value, file, &defaults));
-    let lookup_secret = &|name: &str| find(name).map(|(value, file)| concealer.hide(name, value, file));
-
+pub(crate) fn read(
+    file: &Path,
+    folder: &Path,
+    environment: Lookup,
+    options: &Options,
+    concealer: Concealer,
+) -> Result<Stack> {
+    let paths = Paths::new(file, folder, environment("HOME"))?;
     let notes = Notes::default();
-    let name = project_name(&root, &paths, &lookup, &notes)?;
-    let lookup = |variable: &str| if variable == PROJECT_NAME { Some(name.clone()) } else { lookup(variable) };
-    Interpolation::new(&notes).tree(&mut root, &lookup)?;
-    keys::TOP.check(&root, &notes)?;
+    let mut shell = Shell::new(environment, concealer);
+    let defaults = shell.defaults(None, &discovery::env_files(options, &paths, environment), &paths, &notes)?;
 
-    let mut hosts = hosts(&Context {
-        root: &root,
-        name: &name,
-        lookup: &lookup,
-        lookup_secret,
-        concealer: &concealer,
-        paths: &paths,
-        notes: &notes,
-    })?;
+    let (overrides, override_note) = discovery::overrides(file, options, &|name| shell.value(&defaults, name));
+    let mut loader = Loader::new(&paths, &notes);
+    let documents = loader.parse(&[vec![file.into()], overrides].concat(), &paths.project, &defaults)?;
+    let name = project_name(&documents, &paths, &|name| shell.value(&defaults, name), &notes)?;
+    shell.project_name = Some(name.clone());
+    let root = loader.combine(documents, &shell)?;
+    let root = root.ok_or_else(|| Error::new(None, "the file is empty", "add the key services"))?;
+
+    let selection = &Selection::new(&root, options)?;
+    let context = Context { root: &root, name: &name, shell: &shell, selection, paths: &paths, notes: &notes };
+    let profiles = chosen_profiles(&root, options, &|name| shell.value(&defaults, name))?;
+    let mut hosts = hosts(&active_services(&profiles, &context)?, &context)?;
     let Some(first) = hosts.first_mut() else {
-        let advice = "add one, or name a profile in COMPOSE_PROFILES";
+        let advice = "add one, or name a profile with --profile or COMPOSE_PROFILES";
         return Err(root.require("services")?.error("no service would start", advice));
     };
-    first.notes = default_notes;
-    first.notes.extend(notes.into_texts(&file.file_name().unwrap_or_default().to_string_lossy()));
-    first.notes.extend(override_note(file));
-    first.notes.extend(concealer.note());
-    Ok(hosts)
+    first.notes = notes.texts();
+    first.notes.extend(override_note);
+    first.notes.extend(shell.concealer.note());
+    Ok(Stack {
+        hosts: hosts.iter().map(|host| serde_json::json!(host)).collect(),
+        settings: options::settings(&root)?,
+        variables: shell.used(),
+    })
 }
 
-/// The variables of `.env`, and the notes about it.
-fn dot_env(path: &Path, outer: Lookup) -> Result<(Variables, Vec<String>)> {
-    let mut variables = Variables::new();
-    let notes = Notes::default();
-    // A folder of this name is usually a virtual environment of Python.
-    if path.is_file() {
-        env_file::parse(&files::read(path)?, outer, &mut variables, &notes).map_err(|error| error.in_file(path))?;
-    }
-    Ok((variables, notes.into_texts(DOT_ENV)))
-}
-
-/// The variable, the key `name` or the folder.
-fn project_name(root: &Node, paths: &Paths, lookup: Lookup, notes: &Notes) -> Result<String> {
-    let written = root.get("name").map(|name| Interpolation::new(notes).text(name.text()?, name.line, lookup));
+/// The variable, the last key `name` or the folder.
+fn project_name(documents: &[Node], paths: &Paths, lookup: Lookup, notes: &Notes) -> Result<String> {
+    let substituted = |name: &Node| {
+        let text = Interpolation::new(&name.source.name, notes).text(name.text()?, name.line, lookup);
+        text.map_err(|error| error.in_file(&name.source.path))
+    };
+    let written = documents.iter().rev().find_map(|document| document.get("name")).map(substituted).transpose()?;
     let folder = paths.project.file_name().map(|name| name.to_string_lossy().into_owned());
-    let mut candidates = [lookup(PROJECT_NAME), written.transpose()?, folder].into_iter().flatten();
+    let mut candidates = [lookup(PROJECT_NAME), written, folder].into_iter().flatten();
     Ok(candidates.find_map(|name| reduce(&name)).unwrap_or_default())
 }
 
@@ -108,13 +104,48 @@ fn reduce(name: &str) -> Option<String> {
     (!name.is_empty()).then(|| name.to_owned())
 }
 
-fn hosts(context: &Context) -> Result<Vec<ServiceHost>> {
-    let mut services = active_services(context)?;
-    networks::connect(&mut services, context)?;
+/// Those of the command line, of the variable, or of `x-rumormill`.
+fn chosen_profiles(root: &Node, options: &Options, lookup: Lookup) -> Result<Vec<String>> {
+    if !options.profiles.is_empty() {
+        return Ok(options.profiles.clone());
+    }
+    let mut profiles = root.get(EXTENSION).map_or(Ok(Vec::new()), |extension| extension.texts_at("profile"))?;
+    profiles.extend(lookup("COMPOSE_PROFILES").unwrap_or_default().split(',').map(|name| name.trim().to_owned()));
+    Ok(profiles)
+}
+
+/// As with `docker compose run`, a service that is named as a test starts in any profile, and so do those that it needs.
+fn active_services<'a>(chosen: &[String], context: &Context<'a>) -> Result<Vec<&'a Node>> {
+    let all = context.root.require("services")?.entries()?;
+    let mut pending = Vec::from_iter(all.iter().filter(|node| context.selection.test_of(&node.key).is_some()));
+    let mut needed = BTreeSet::new();
+    while let Some(node) = pending.pop() {
+        if needed.insert(&node.key) {
+            let dependencies = node.pairs_at("depends_on", &[])?;
+            pending.extend(all.iter().filter(|other| dependencies.iter().any(|it| it.key == other.key)));
+        }
+    }
+    let mut active = Vec::new();
+    for node in all.iter().filter(|node| !context.selection.leaves_out(&node.key)) {
+        let profiles = node.texts_at("profiles")?;
+        let is_chosen = chosen.iter().any(|name| name == "*" || profiles.contains(name));
+        if profiles.is_empty() || is_chosen || needed.contains(&node.key) {
+            active.push(node);
+        } else {
+            let (name, profile) = (&node.key, &profiles[0]);
+            let option = if name.contains("test") { format!("--test {name}") } else { format!("--profile {profile}") };
+            context.notes.add(node, format!("{name} is in no active profile, and starts only with {option}"));
+        }
+    }
+    Ok(active)
+}
+
+fn hosts<'a>(active: &[&'a Node], context: &Context<'a>) -> Result<Vec<ServiceHost>> {
+    let mut services = read_all(active, context)?;
     dependencies::order(&mut services, context)?;
     let mut hosts: Vec<ServiceHost> = Vec::new();
     for service in &services {
-        for host in service.hosts() {
+        for host in service.hosts(context.name) {
             if hosts.iter().any(|earlier| earlier.name == host.name) {
                 let what = format!("{} names both a service and a replica", host.name);
                 return Err(service.node.error(what, "rename the service"));
@@ -125,33 +156,25 @@ fn hosts(context: &Context) -> Result<Vec<ServiceHost>> {
     Ok(hosts)
 }
 
-fn active_services<'a>(context: &Context<'a>) -> Result<Vec<Service<'a>>> {
-    let chosen = (context.lookup)("COMPOSE_PROFILES").unwrap_or_default();
-    let is_chosen = |profile: &String| chosen.split(',').map(str::trim).any(|name| name == "*" || name == profile);
+/// Fails with all that is wrong with any of them.
+fn read_all<'a>(active: &[&'a Node], context: &Context<'a>) -> Result<Vec<Service<'a>>> {
+    let mut obstacles = Obstacles::default();
+    context.notes.take_refusals().into_iter().for_each(|error| obstacles.add_mistake(error));
+    let mut network = networks::Network::default();
     let mut services = Vec::new();
     let mut count = 0;
-    for node in context.root.require("services")?.entries()? {
-        let profiles = node.texts_at("profiles")?;
-        if !profiles.is_empty() && !profiles.iter().any(is_chosen) {
-            context.notes.add(node.line, "a service is left out, as COMPOSE_PROFILES names none of its profiles");
-            continue;
-        }
-        let service = Service::read(node, context)?;
-        count += service.replicas.max(1);
+    for node in active {
+        let service = Service::read(node, context).and_then(|service| network.connect(service, context));
+        obstacles.add_refusals(&node.key, context.notes.take_refusals());
+        count += service.as_ref().map_or(1, |service| service.replicas.max(1));
         if count > HOSTS_MAX {
             return Err(node.error(format!("there are more than {HOSTS_MAX} hosts"), "put some services in a profile"));
         }
-        services.push(service);
+        match service {
+            Ok(service) => services.push(service),
+            Err(error) => obstacles.add_mistake(error),
+        }
     }
-    Ok(services)
-}
-
-/// Compose merges an override file unasked, so its users may have forgotten that they have one.
-fn override_note(file: &Path) -> Option<String> {
-    let stem = file.file_stem()?.to_str()?;
-    let standard = ["compose", "docker-compose"];
-    let stems = if standard.contains(&stem) { &standard[..] } else { &[stem] };
-    let mut names = stems.iter().flat_map(|stem| ["yaml", "yml"].map(|ending| format!("{stem}.override.{ending}")));
-    let name = names.find(|name| file.with_file_name(name).is_file())?;
-    Some(format!("{name} is not read; {}", keys::FLATTEN))
+    dependencies::refuse_dependents(&services, &mut obstacles, context);
+    obstacles.check(active.len()).map(|()| services)
 }

@@ -15,6 +15,10 @@ pub(crate) fn resolve(text: &str) -> Value {
     }
 }
 
+pub(crate) fn is_literal(text: &str) -> bool {
+    ["true", "false"].contains(&&*text.to_lowercase()) || number(text).is_some()
+}
+
 fn number(text: &str) -> Option<String> {
     if !text.starts_with(|first| matches!(first, '0'..='9' | '+' | '-' | '.')) {
         return None;

@@ -14,12 +14,15 @@ use crate::env_file::{self, Variables};
 use crate::files;
 use crate::interpolation::Lookup;
 use crate::notes::Notes;
-use crate::project::DOT_ENV;
+use crate::variables::DOT_ENV;
 
 const OPENING: &str = "{secret:";
 
 /// Precedes the path of an env file in the format `raw`.
 pub(crate) const RAW: &str = "raw:";
+
+/// Separates env files that are read together.
+pub(crate) const BETWEEN_FILES: &str = "|";
 
 /// A variable is a credential if its name has one of the first as a part, or one of the second as a word.
 const PARTS: [&str; 7] = ["PASSWORD", "PASSWD", "PASSPHRASE", "SECRET", "TOKEN", "CREDENTIAL", "APIKEY"];
@@ -74,34 +77,41 @@ impl Concealer {
         format!("{OPENING}{name}{}}}", file.map(|file| format!("@{file}")).unwrap_or_default())
     }
 
+    /// Whether a variable of the environment must not be shown.
+    pub(crate) fn conceals(&self, name: &str, environment: Lookup) -> bool {
+        self.hidden.borrow().contains(name) || is_credential(name, &environment(name).unwrap_or_default())
+    }
+
     /// Says which values runs and saved failures will have.
-    pub(crate) fn note(self) -> Option<String> {
-        let [stored, hidden] = [self.stored, self.hidden].map(|names| Vec::from_iter(names.into_inner()).join(", "));
+    pub(crate) fn note(&self) -> Option<String> {
+        let [stored, hidden] =
+            [&self.stored, &self.hidden].map(|names| Vec::from_iter(names.borrow().clone()).join(", "));
         let others = if hidden.is_empty() { hidden } else { format!(", but only the names of {hidden}") };
         (self.is_active && !stored.is_empty())
             .then(|| format!("runs and saved failures store the values of {stored}{others}"))
     }
 }
 
-fn read_env_file(path: &Path, is_raw: bool, outer: Lookup) -> Variables {
-    let (text, mut variables) = (files::read(path).unwrap_or_default(), Variables::new());
-    // What precedes an error is still of use, and a variable that is missing is reported.
-    _ = match is_raw {
-        true => env_file::parse_raw(&text, outer, &mut variables),
-        false => env_file::parse(&text, outer, &mut variables, &Notes::default()),
-    };
+fn read_env_files(names: &str, folder: &Path, outer: Lookup) -> Variables {
+    let mut variables = Variables::new();
+    for name in names.split(BETWEEN_FILES) {
+        let raw = name.strip_prefix(RAW);
+        let text = files::read(&folder.join(raw.unwrap_or(name))).unwrap_or_default();
+        // What precedes an error is still of use, and a variable that is missing is reported.
+        _ = match raw {
+            Some(_) => env_file::parse_raw(&text, outer, &mut variables),
+            None => env_file::parse(&text, name, outer, &mut variables, &Notes::default()),
+        };
+    }
     variables
 }
 
 /// Looks in the reference's file, in the environment, in `.env`, and at what the job of a cluster has brought.
 fn value_of(reference: &str, folder: &Path, environment: Lookup) -> Result<String, String> {
     let (name, file) = reference.split_once('@').map_or((reference, None), |(name, file)| (name, Some(file)));
-    let defaults = read_env_file(&folder.join(DOT_ENV), false, environment);
+    let defaults = read_env_files(DOT_ENV, folder, environment);
     let outer = |name: &str| environment(name).or_else(|| defaults.get(name).cloned());
-    let in_file = file.and_then(|file| {
-        let path = file.strip_prefix(RAW).unwrap_or(file);
-        read_env_file(&folder.join(path), path != file, &outer).remove(name)
-    });
+    let in_file = file.and_then(|files| read_env_files(files, folder, &outer).remove(name));
     in_file.or_else(|| outer(name)).or_else(|| remembered().remove(reference)).ok_or_else(|| {
         let file = file.unwrap_or(DOT_ENV).trim_start_matches(RAW);
         format!(
@@ -130,7 +140,9 @@ fn fill_text(text: &str, folder: &Path, environment: Lookup) -> Result<String, S
 /// # Errors
 /// When a value cannot be found.
 pub fn fill(arguments: &mut Value, folder: &Path, environment: &dyn Fn(&str) -> Option<String>) -> Result<(), String> {
-    let is_service = |host: &&mut Value| host["from_compose"] == true;
+    // In the experiment of a Compose file, the requests of the HTTP clients come from that file too.
+    let is_compose_file = arguments.get("compose_options").is_some();
+    let is_service = |host: &&mut Value| is_compose_file || host["from_compose"] == true;
     let hosts = arguments.get_mut("hosts").and_then(Value::as_array_mut).into_iter().flatten();
     hosts.filter(is_service).try_for_each(|host| fill_value(host, folder, environment))
 }

@@ -1,19 +1,22 @@
 //! Reads what a service says about itself, and makes a host of each replica.
 
+use crate::dependencies::{self, Lender};
 use crate::error::Result;
 use crate::host::ServiceHost;
 use crate::node::Node;
+use crate::options::EXTENSION;
 use crate::project::{Context, HOSTS_MAX};
 use crate::{environment, keys, lifecycle, mounts, words};
 
-/// Keys that can join another container's namespace, and their values that do no harm.
-const NAMESPACES: [(&str, &[&str]); 2] =
-    [("network_mode", &["bridge", "default"]), ("ipc", &["private", "shareable", "host"])];
+/// The values of `ipc` that join no other container.
+const OWN_IPC: [&str; 3] = ["private", "shareable", "host"];
 
 pub(crate) struct Service<'a> {
     pub node: &'a Node,
     pub host: ServiceHost,
     pub replicas: usize,
+    /// The services whose network or volumes it uses.
+    pub lenders: Vec<Lender>,
 }
 
 impl<'a> Service<'a> {
@@ -21,12 +24,16 @@ impl<'a> Service<'a> {
         let notes = context.notes;
         check_name(node)?;
         keys::SERVICE.check(node, notes)?;
-        check_namespaces(node, context)?;
-        check_platform(node)?;
+        check_ipc(node, context)?;
+        check_platform(node, context)?;
+        let (image, other_images) = images(node, context)?;
+        let (restart, restarts_max) = lifecycle::restart(node, notes)?;
         let command = |key| node.get(key).map(|command| words::read(command, notes)).transpose();
         let mut host = ServiceHost {
             name: node.key.clone(),
-            image: image(node, context)?,
+            image,
+            other_images,
+            is_built: node.get("build").is_some(),
             image_folder: context.paths.image_folder(),
             entrypoint: command("entrypoint")?,
             command: command("command")?,
@@ -37,11 +44,17 @@ impl<'a> Service<'a> {
             dropped_capabilities: node.texts_at("cap_drop")?,
             working_dir: node.text_at("working_dir")?,
             hostname: node.text_at("hostname")?,
-            restart: lifecycle::restart(node, notes)?,
+            domainname: node.text_at("domainname")?,
+            restart,
+            restarts_max,
+            init: node.flag_at("init")? == Some(true),
+            read_only: node.flag_at("read_only")? == Some(true),
+            stop_grace_period: node.get("stop_grace_period").map(lifecycle::duration).transpose()?,
             stop_signal: node.get("stop_signal").map(lifecycle::signal).transpose()?,
             ready: node.get("healthcheck").map(|check| lifecycle::health_check(check, notes)).transpose()?,
             mounts: mounts::read(node, context)?,
             is_server: ["ports", "expose"].iter().any(|key| !node.items_at(key).is_empty()),
+            test: context.selection.test_of(&node.key),
             from_compose: true,
             ..ServiceHost::default()
         };
@@ -52,7 +65,12 @@ impl<'a> Service<'a> {
         for hook in node.items_at("post_start") {
             host.post_start.push(lifecycle::hook(hook, &host, context)?);
         }
-        Ok(Self { node, host, replicas: replicas(node, context)? })
+        if let Some(extension) = node.get(EXTENSION) {
+            keys::EXTENSION.check(extension, notes)?;
+            host.role_check = extension.flag_at("role_check")? == Some(true);
+            host.may_die = extension.flag_at("may_die")? == Some(true);
+        }
+        Ok(Self { node, host, replicas: replicas(node, context)?, lenders: dependencies::lenders(node, context)? })
     }
 
     pub(crate) fn host_names(&self) -> Vec<String> {
@@ -62,10 +80,16 @@ impl<'a> Service<'a> {
         }
     }
 
-    pub(crate) fn hosts(&self) -> impl Iterator<Item = ServiceHost> {
-        self.host_names().into_iter().map(|name| {
+    pub(crate) fn hosts(&self, project: &str) -> impl Iterator<Item = ServiceHost> {
+        (1..).zip(self.host_names()).map(move |(number, name)| {
+            let service = &self.host.name;
             let mut host = ServiceHost { name, ..self.host.clone() };
-            host.add_alias(self.host.name.clone());
+            host.add_alias(service.clone());
+            // The names that Docker Compose and podman-compose give a container.
+            if self.node.get("container_name").is_none() && !project.is_empty() {
+                host.add_alias(format!("{project}-{service}-{number}"));
+                host.add_alias(format!("{project}_{service}_{number}"));
+            }
             host
         })
     }
@@ -79,33 +103,35 @@ fn check_name(service: &Node) -> Result<()> {
     Ok(())
 }
 
-fn check_namespaces(service: &Node, context: &Context) -> Result<()> {
-    for (key, harmless) in NAMESPACES {
-        let Some(mode) = service.text_at(key)? else { continue };
-        let place = service.require(key)?;
-        if !harmless.contains(&mode.as_str()) {
-            return Err(place.error(format!("{key}: {mode} is not supported"), keys::REMOVE));
+fn check_ipc(service: &Node, context: &Context) -> Result<()> {
+    match service.text_at("ipc")? {
+        Some(mode) if OWN_IPC.contains(&mode.as_str()) => context.notes.ignore(service.require("ipc")?, "ipc"),
+        Some(mode) => {
+            context.notes.refuse(service.require("ipc")?, format!("ipc: {mode} is not supported"), keys::REMOVE)
         }
-        context.notes.ignore(place.line, key);
+        None => {}
     }
     Ok(())
 }
 
-fn check_platform(service: &Node) -> Result<()> {
+fn check_platform(service: &Node, context: &Context) -> Result<()> {
     let Some(platform) = service.text_at("platform")? else { return Ok(()) };
     match Vec::from_iter(platform.to_lowercase().split('/'))[..] {
-        ["linux" | "amd64" | "x86_64"] | ["linux", "amd64" | "x86_64" | "x86-64", ..] => Ok(()),
+        ["linux" | "amd64" | "x86_64"] | ["linux", "amd64" | "x86_64" | "x86-64", ..] => {}
         _ => {
             let what = format!("the platform {platform} is not supported");
-            Err(service.require("platform")?.error(what, "use an image for linux/amd64"))
+            context.notes.refuse(service.require("platform")?, what, "use an image for linux/amd64");
         }
     }
+    Ok(())
 }
 
-fn image(service: &Node, context: &Context) -> Result<String> {
+/// The name of its image, and the others that it may have. podman-compose builds `PROJECT_SERVICE`.
+fn images(service: &Node, context: &Context) -> Result<(String, Vec<String>)> {
+    let built = |separator: &str| [context.name, &service.key.to_lowercase()].join(separator);
     match service.text_at("image")? {
-        Some(image) => Ok(image),
-        None if service.get("build").is_some() => Ok(format!("{}-{}", context.name, service.key)),
+        Some(image) => Ok((image, Vec::new())),
+        None if service.get("build").or(service.get("provider")).is_some() => Ok((built("-"), vec![built("_")])),
         None => Err(service.error(format!("{} has no image", service.key), "add the key image or build")),
     }
 }

@@ -7,6 +7,18 @@ use crate::error::Result;
 use crate::node::{Node, Value};
 use crate::notes::Notes;
 
+/// Commands of the shell that an image need not have as programs.
+const BUILT_INS: [&str; 14] =
+    [".", ":", "cd", "command", "echo", "eval", "exec", "exit", "false", "kill", "printf", "source", "test", "true"];
+
+/// The command that runs a line of shell. It has no shell unless it needs one, since some images have none.
+pub(crate) fn of_script(script: &str) -> Vec<String> {
+    let words = Vec::from_iter(script.split_whitespace().map(str::to_owned));
+    let is_plain = script.chars().all(|next| next.is_alphanumeric() || " _-./:,@+=%".contains(next));
+    let is_program = words.first().is_some_and(|first| !first.contains('=') && !BUILT_INS.contains(&first.as_str()));
+    if is_plain && is_program { words } else { ["/bin/sh", "-c", script].map(str::to_owned).into() }
+}
+
 /// The words of a list or a text.
 pub(crate) fn read(command: &Node, notes: &Notes) -> Result<Vec<String>> {
     let Value::Text(text) = &command.value else { return command.texts() };
@@ -15,7 +27,7 @@ pub(crate) fn read(command: &Node, notes: &Notes) -> Result<Vec<String>> {
         return Err(command.error(what, "close the quotes, or write a list of words"));
     };
     if let Some(operator) = operator {
-        notes.add(command.line, format!("{} ends at \"{operator}\", as in Compose; use sh -c", command.key));
+        notes.add(command, format!("{} ends at \"{operator}\", as in Compose; use sh -c", command.key));
     }
     Ok(words)
 }

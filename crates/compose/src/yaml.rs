@@ -1,36 +1,36 @@
 //! Parses YAML into a tree of bounded size, with aliases and merge keys resolved.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use saphyr_parser::{Event, Parser, ScalarStyle, StrInput};
 
 use crate::error::{Error, Result};
-use crate::node::{Node, Value};
+use crate::node::{Node, Source, Tag, Value};
 use crate::scalar;
 
 /// Deeper values are refused, so that recursion over the tree is safe.
 const DEPTH_MAX: usize = 64;
-/// A tree that takes more memory, with all copies for anchors and aliases, is refused.
+/// A project that takes more memory, with all copies for anchors, aliases and `extends`, is refused.
 const TREE_BYTES_MAX: usize = 32 << 20;
 const MERGE_KEY: &str = "<<";
 const ROOT_KEY: &str = "the file";
 
-pub(crate) fn parse(text: &str) -> Result<Node> {
-    let mut builder = Builder { parser: Parser::new_from_str(text), anchors: BTreeMap::new(), bytes: 0 };
-    let mut root = None;
+/// Returns the documents that are not empty.
+pub(crate) fn parse(text: &str, source: Rc<Source>, budget: &mut Budget) -> Result<Vec<Node>> {
+    let mut builder = Builder { parser: Parser::new_from_str(text), anchors: BTreeMap::new(), source, budget };
+    let mut documents = Vec::new();
     while let Some(document) = builder.node(ROOT_KEY, 0)? {
-        let line = document.line;
-        if !document.is_null() && root.replace(document).is_some() {
-            return Err(Error::new(line, "a second YAML document is not supported", crate::keys::FLATTEN));
-        }
+        documents.extend(Some(document).filter(|document| !document.is_null()));
     }
-    root.ok_or_else(|| Error::new(None, "the file is empty", "add the key services"))
+    Ok(documents)
 }
 
 struct Builder<'a> {
     parser: Parser<'a, StrInput<'a>>,
     anchors: BTreeMap<usize, Node>,
-    bytes: usize,
+    source: Rc<Source>,
+    budget: &'a mut Budget,
 }
 
 impl<'a> Builder<'a> {
@@ -52,23 +52,30 @@ impl<'a> Builder<'a> {
 
     fn node(&mut self, key: &str, depth: usize) -> Result<Option<Node>> {
         let Some((event, line)) = self.event()? else { return Ok(None) };
-        self.charge(key.len(), depth, line)?;
+        self.budget.charge(key.len(), depth, line)?;
+        let mut is_literal = false;
         let (value, anchor, tag) = match event {
             Event::Scalar(text, style, anchor, tag) => {
                 let is_text = style != ScalarStyle::Plain || tag.as_ref().is_some_and(|tag| tag.suffix == "str");
+                is_literal = !is_text && scalar::is_literal(&text);
                 let value = if is_text { Value::Text(text.into_owned()) } else { scalar::resolve(&text) };
                 (value, anchor, tag)
             }
             Event::SequenceStart(anchor, tag) => (self.list(key, depth + 1)?, anchor, tag),
             Event::MappingStart(anchor, tag) => (self.map(depth + 1)?, anchor, tag),
-            Event::Alias(anchor) => (self.alias(anchor, depth, line)?.value, 0, None),
+            Event::Alias(anchor) => {
+                return Ok(Some(Node { key: key.into(), line, ..self.alias(anchor, depth, line)? }));
+            }
             _ => return Ok(None),
         };
-        // Compose's own tag `!reset` removes a value that was merged in.
-        let is_reset = tag.is_some_and(|tag| tag.suffix == "reset");
-        let node = Node { key: key.to_owned(), line, value: if is_reset { Value::Null } else { value } };
+        let (tag, value) = match tag.as_ref().map(|tag| tag.suffix.as_str()) {
+            Some("reset") => (Tag::Reset, Value::Null),
+            Some("override") => (Tag::Override, value),
+            _ => (Tag::None, value),
+        };
+        let node = Node { key: key.to_owned(), source: Rc::clone(&self.source), line, value, is_literal, tag };
         if anchor != 0 {
-            self.charge_copy(&node, depth, line)?;
+            self.budget.charge_copy(&node, depth, line)?;
             self.anchors.insert(anchor, node.clone());
         }
         Ok(Some(node))
@@ -76,9 +83,9 @@ impl<'a> Builder<'a> {
 
     fn alias(&mut self, anchor: usize, depth: usize, line: u32) -> Result<Node> {
         let Some(node) = self.anchors.get(&anchor).cloned() else {
-            return Err(Error::new(line, "an alias refers to a key or to a value that contains it", "write it out"));
+            return Err(Error::new(line, "an alias refers to a value that contains it", "write it out"));
         };
-        self.charge_copy(&node, depth, line)?;
+        self.budget.charge_copy(&node, depth, line)?;
         Ok(node)
     }
 
@@ -92,9 +99,7 @@ impl<'a> Builder<'a> {
         let mut merges = Vec::new();
         let mut keys = BTreeSet::new();
         while let Some((event, line)) = self.event()? {
-            let Event::Scalar(key, ..) = event else {
-                return Err(Error::new(line, "a key is not a text", "put a value that starts with { in quotes"));
-            };
+            let key = self.key(event, line)?;
             let Some(node) = self.node(&key, depth)? else { break };
             if key == MERGE_KEY {
                 merges.push(node);
@@ -104,14 +109,45 @@ impl<'a> Builder<'a> {
                 return Err(Error::new(line, format!("{key} appears twice"), "remove one of them"));
             }
         }
-        // By YAML's rule for merges, the mapping's own keys win, and then those of earlier sources.
+        // By YAML's rule for merges, the mapping's own keys win, and then those of earlier sources. But Compose removes
+        // a key with `!reset` first, so that it only takes away what an earlier file has.
+        let resets = entries.iter().enumerate().filter(|(_, entry)| entry.tag == Tag::Reset);
+        let mut resets = BTreeMap::from_iter(resets.map(|(index, entry)| (entry.key.clone(), index)));
         for source in merges.iter().flat_map(Node::items) {
-            entries.extend(source.entries()?.iter().filter(|entry| keys.insert(entry.key.clone())).cloned());
+            for entry in source.entries()? {
+                if let Some(index) = resets.remove(&entry.key) {
+                    entries[index] = Node { tag: Tag::Override, ..entry.clone() };
+                } else if keys.insert(entry.key.clone()) {
+                    entries.push(entry.clone());
+                }
+            }
         }
         Ok(Value::Map(entries))
     }
 
-    fn charge_copy(&mut self, node: &Node, depth: usize, line: u32) -> Result<()> {
+    fn key(&mut self, event: Event<'_>, line: u32) -> Result<String> {
+        match event {
+            Event::Scalar(text, _, 0, _) => Ok(text.into_owned()),
+            Event::Scalar(text, _, anchor, _) => {
+                let (key, source) = (text.to_string(), Rc::clone(&self.source));
+                let value = Value::Text(key.clone());
+                self.anchors.insert(anchor, Node { key, source, line, value, is_literal: false, tag: Tag::None });
+                Ok(text.into_owned())
+            }
+            Event::Alias(anchor) => Ok(self.alias(anchor, 0, line)?.text()?.to_owned()),
+            _ => Err(Error::new(line, "a key is not a text", "put a value that starts with { in quotes")),
+        }
+    }
+}
+
+/// The memory that the trees of a project have taken.
+#[derive(Default)]
+pub(crate) struct Budget {
+    bytes: usize,
+}
+
+impl Budget {
+    pub(crate) fn charge_copy(&mut self, node: &Node, depth: usize, line: u32) -> Result<()> {
         self.charge(node.key.len(), depth, line)?;
         match &node.value {
             Value::Null => Ok(()),
@@ -129,8 +165,8 @@ impl<'a> Builder<'a> {
         }
         self.bytes += size_of::<Node>() + text_bytes;
         if self.bytes > TREE_BYTES_MAX {
-            let what = format!("the file expands to more than {} MiB", TREE_BYTES_MAX >> 20);
-            return Err(Error::new(line, what, "use fewer aliases within anchors"));
+            let what = format!("the project expands to more than {} MiB", TREE_BYTES_MAX >> 20);
+            return Err(Error::new(line, what, "use fewer aliases within anchors, or extend smaller services"));
         }
         Ok(())
     }

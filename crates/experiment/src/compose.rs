@@ -3,12 +3,16 @@
 //! An evaluation cannot read files. So each `compose("FILE")` is replaced with its hosts when the source is read, and a
 //! recorded run or a cluster then needs neither the file nor its variables, apart from secrets.
 
+mod settings;
+
 use std::path::Path;
 
+use rumormill_compose::{Options, Setting, Stack};
 use starlark_syntax::codemap::CodeMap;
 use starlark_syntax::dialect::Dialect;
 use starlark_syntax::lexer::{Lexer, Token};
 
+use self::settings::Settings;
 use crate::gallery::stem;
 use crate::program::{literal, resolved};
 use crate::write::quote;
@@ -16,16 +20,16 @@ use crate::{Experiment, Problem, Program};
 
 const TEMPLATE: &str = include_str!("compose.star");
 
+/// The line of the generated source that calls `http_client`.
+const CLIENTS_LINE: u32 = 2;
+
 pub(crate) fn is_file_name(name: &str) -> bool {
     name.ends_with(".yaml") || name.ends_with(".yml")
 }
 
-/// Returns the hosts as Starlark on one line.
-fn hosts_of(file: &Path, folder: &Path) -> Result<String, Problem> {
-    let project = rumormill_compose::read_without_secrets(file, folder, &|name| std::env::var(name).ok());
-    let project =
-        project.map_err(|it| Problem { line: it.line, ..Problem::new(it.what).next(it.advice).in_file(it.file) })?;
-    Ok(literal(&project.hosts.into()))
+fn read(file: &Path, folder: &Path, options: &Options) -> Result<Stack, Problem> {
+    let stack = rumormill_compose::read_stack(file, folder, &|name| std::env::var(name).ok(), options);
+    stack.map_err(|it| Problem { line: it.line, ..Problem::new(it.what).next(it.advice).in_file(it.file) })
 }
 
 fn folder_of(file: &Path) -> std::path::PathBuf {
@@ -45,21 +49,48 @@ impl Program {
 }
 
 impl Experiment {
-    /// Whether this is the default experiment of a Compose file.
+    /// Whether this is the default experiment of a Compose file, or the copy of one that a cluster or a recorded run has.
     #[must_use]
     pub fn is_compose_file(&self) -> bool {
-        self.path.as_ref().is_some_and(|path| is_file_name(&path.to_string_lossy()))
+        self.source.ends_with(TEMPLATE)
     }
 }
 
 /// Generates the default experiment of a Compose file.
-pub(crate) fn experiment(file: &Path) -> Result<Experiment, Problem> {
+pub(crate) fn experiment(file: &Path, options: &Options) -> Result<Experiment, Problem> {
+    let stack = read(file, &folder_of(file), options)?;
+    let hosts = literal(&stack.hosts.into());
+    let plain = generate(file, &hosts, &Settings::default())?;
+    if stack.settings.is_empty() {
+        return Ok(plain);
+    }
+    generate(file, &hosts, &Settings::sort(&stack.settings, &plain)?)
+}
+
+fn generate(file: &Path, hosts: &str, settings: &Settings) -> Result<Experiment, Problem> {
     let name = quote(&file.file_name().unwrap_or_default().to_string_lossy());
+    let clients = settings.clients().map(|arguments| format!(" + [http_client(**{})]", literal(&arguments)));
+    let clients = clients.unwrap_or_default();
+    let options = literal(&settings.parameters.clone().into());
+    let arguments = literal(&settings.arguments.clone().into());
     let source = format!(
-        "FILE = {name}\nSERVICES = {}\nOPTIONS = {{}}\nARGUMENTS = {{}}\n\n{TEMPLATE}",
-        hosts_of(file, &folder_of(file))?
+        "FILE = {name}\nSERVICES = {hosts}{clients}\nOPTIONS = {options}\nARGUMENTS = {arguments}\n\n{TEMPLATE}"
     );
-    Experiment::read(&stem(file), source, Some(file.into()))
+    // The lines of the generated source mean nothing to the file's author.
+    Experiment::read(&stem(file), source, Some(file.into())).map_err(|problem| match problem.line {
+        Some(CLIENTS_LINE) => settings.at_request(problem),
+        _ => Problem { line: None, column: None, ..problem },
+    })
+}
+
+pub(crate) fn command_line_defaults(file: &Path, options: &Options) -> Result<Vec<Setting>, Problem> {
+    let mut settings = read(file, &folder_of(file), options)?.settings;
+    settings.retain(|setting| settings::COMMAND_LINE.contains(&&*setting.name));
+    Ok(settings)
+}
+
+pub(crate) fn variables(file: &Path, options: &Options) -> Vec<String> {
+    read(file, &folder_of(file), options).map(|stack| stack.variables).unwrap_or_default()
 }
 
 /// Replaces the calls in the source of an experiment file, and keeps the numbers of its lines.
@@ -89,19 +120,35 @@ fn expand_for(mut source: String, experiment: &Path, folder: &Path) -> Result<St
     if tokens.windows(2).any(defines) {
         return Ok(source);
     }
-    for call in tokens.windows(4).rev() {
-        if let [
-            (start, function, _),
-            (_, Token::OpeningRound, _),
-            (_, Token::String(file), _),
-            (_, Token::ClosingRound, end),
-        ] = call
-            && is_ours(function)
-        {
-            let hosts = hosts_of(&experiment.with_file_name(file), folder)?;
-            let line_feeds: String = source[*start..*end].matches('\n').collect();
-            source.replace_range(*start..*end, &format!("({hosts}{line_feeds})"));
-        }
+    for (index, (start, ..)) in tokens.iter().enumerate().rev().filter(|(_, (_, token, _))| is_ours(token)) {
+        let Some((files, are_listed, end)) = arguments(&tokens[index + 1..]) else { continue };
+        let beside = |file: &&str| experiment.with_file_name(file);
+        let mut options = Options::default();
+        options.overrides = are_listed.then(|| files[1..].iter().map(|file| resolved(&beside(file))).collect());
+        let hosts = literal(&read(&beside(&files[0]), folder, &options)?.hosts.into());
+        let line_feeds: String = source[*start..end].matches('\n').collect();
+        source.replace_range(*start..end, &format!("({hosts}{line_feeds})"));
     }
     Ok(source)
+}
+
+/// Reads `("FILE")` or `(["FILE", ..])`. Returns the files, whether they are in a list, and where the call ends.
+fn arguments(tokens: &[(usize, Token, usize)]) -> Option<(Vec<&str>, bool, usize)> {
+    let close = tokens.iter().position(|(_, token, _)| *token == Token::ClosingRound)?;
+    let (inside, are_listed) = match &tokens[..close] {
+        [(_, Token::OpeningRound, _), (_, Token::OpeningSquare, _), inside @ .., (_, Token::ClosingSquare, _)] => {
+            (inside, true)
+        }
+        [(_, Token::OpeningRound, _), inside @ ..] if inside.len() == 1 => (inside, false),
+        _ => return None,
+    };
+    let mut files = Vec::new();
+    for (_, token, _) in inside {
+        match token {
+            Token::String(file) => files.push(file.as_str()),
+            Token::Comma => {}
+            _ => return None,
+        }
+    }
+    (!files.is_empty()).then_some((files, are_listed, tokens[close].2))
 }

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::{Experiment, Problem, Setup, compose, did_you_mean, generated, launched, unknown};
+use super::{
+    ComposeOptions, ComposeSetting, Experiment, Problem, Setup, compose, did_you_mean, generated, launched, unknown,
+};
 
 /// Maximum number of files read from a directory.
 const FILES_MAX: usize = 500;
@@ -30,6 +32,7 @@ pub struct Gallery {
     /// The paths of individually added files, by experiment name.
     files: BTreeMap<String, String>,
     saved: Vec<(Experiment, Setup)>,
+    compose: ComposeOptions,
 }
 
 /// An experiment in the gallery, or the error from loading its file.
@@ -82,6 +85,38 @@ impl Gallery {
     pub fn with_file(mut self, path: &str) -> Self {
         self.files.insert(stem(path.as_ref()), path.into());
         self
+    }
+
+    /// Whether `name` is the path of a Compose file.
+    #[must_use]
+    pub fn is_compose_file_name(name: &str) -> bool {
+        compose::is_file_name(name)
+    }
+
+    /// Sets how a Compose file is read when it is the experiment.
+    #[must_use]
+    pub fn with_compose_options(self, compose: ComposeOptions) -> Self {
+        Self { compose, ..self }
+    }
+
+    /// Returns what [`Gallery::with_compose_options`] has set.
+    #[must_use]
+    pub fn compose_options(&self) -> &ComposeOptions {
+        &self.compose
+    }
+
+    /// Returns the options of `explore` that a Compose file sets under `x-rumormill`, such as `seeds`.
+    ///
+    /// # Errors
+    /// Fails if the file is invalid.
+    pub fn command_line_defaults(&self, compose_file: &Path) -> Result<Vec<ComposeSetting>, Problem> {
+        compose::command_line_defaults(compose_file, &self.compose)
+    }
+
+    /// Returns the variables of the environment that a Compose file reads, apart from credentials.
+    #[must_use]
+    pub fn compose_variables(&self, compose_file: &str) -> Vec<String> {
+        compose::variables(compose_file.as_ref(), &self.compose)
     }
 
     /// Adds an experiment created by [`Experiment::of_saved`], so that it can be looked up by name or path.
@@ -144,7 +179,7 @@ impl Gallery {
             return Experiment::read(name, *source, None);
         }
         if compose::is_file_name(name) {
-            return compose::experiment(Path::new(name));
+            return compose::experiment(Path::new(name), &self.compose);
         }
         if let Some((path, class)) = generated::python_target(name) {
             return generated::python(path, class, false);

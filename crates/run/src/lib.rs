@@ -19,6 +19,7 @@ mod explore;
 mod gauges;
 mod handle;
 mod launched_programs;
+mod legend;
 mod limits;
 mod memory;
 mod mistakes;
@@ -54,6 +55,8 @@ pub use deprecated::*;
 pub use exhaust::Exhausted;
 pub use explore::{Effort, Failure, Found, Nondeterminism, Search, Size, Step, TRIES_MAX};
 pub use handle::{InjectError, MANUAL_FAULTS_MAX, RunController, RunHandle};
+#[doc(hidden)]
+pub use legend::legend;
 pub use limits::{PROCESSES_MAX, REAL_PEERS_MAX};
 pub use memory::{available_memory_bytes, peak_memory_bytes};
 pub use observer::{Observer, Progress};

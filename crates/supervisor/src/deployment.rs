@@ -109,7 +109,10 @@ impl Deployment {
                 Copies::read(&host.files, folder).map_err(|why| format!("the files of {}: {why}", host.name))?;
         }
         let workload = workload.map(|text| Workload::new(&text, folder, timeout));
-        let workload = workload.transpose().map_err(|why| format!("workload: {why}"))?;
+        let mut workload = workload.transpose().map_err(|why| format!("workload: {why}"))?;
+        if let Some(workload) = &mut workload {
+            workload.is_of_requests = hosts.iter().any(|host| host.requests.is_some());
+        }
         let mut without: Tactics =
             std::env::var(WITHOUT).unwrap_or_default().parse().map_err(|why| format!("{WITHOUT}: {why}"))?;
         // A program that checks its own code would see the breakpoints, and be blamed.
@@ -170,6 +173,11 @@ impl Deployment {
     #[must_use]
     pub fn is_eventual(&self) -> bool {
         self.workload.as_ref().is_some_and(|workload| workload.is_eventual())
+    }
+
+    /// Whether their client is `http_client(..)`.
+    pub(crate) fn has_requests(&self) -> bool {
+        self.workload.as_ref().is_some_and(|workload| workload.is_of_requests)
     }
 
     /// Whether the programs have clients, and no final reads of their own.

@@ -20,7 +20,7 @@ use rumormill_core::coverage::hash;
 use rumormill_core::facts::{Refusal, STUCK, Symptom};
 use rumormill_core::{Rng, Wire};
 use rumormill_kernel::driver::{Clocks, Effects, Input};
-use rumormill_kernel::linux::{JOB_STREAMS, Kernel, Pid, Stop};
+use rumormill_kernel::linux::{INIT, JOB_STREAMS, Kernel, Pid, Stop};
 
 use crate::deployment::HostSpec;
 use crate::deployment::declared::Ready;
@@ -57,8 +57,10 @@ struct State {
     kernel: Kernel,
     program: Program,
     fate: Fate,
-    /// The id of its first process.
+    /// The least id of a job.
     first_pid: Pid,
+    /// How often its command has started.
+    starts: u32,
     jobs: BTreeMap<Pid, Job>,
     is_first_life: bool,
     /// What each start of the host's command is forked from.
@@ -91,6 +93,9 @@ impl Machine {
         let mut kernel = Kernel::boot(host.machine(behaviours), boot, remains);
         kernel.set_privileges(host.privileges);
         kernel.serve_names(Arc::clone(&host.names));
+        if let Some(container) = host.container.as_ref().filter(|_| behaviours.has(Behaviour::DockerRuntime)) {
+            kernel.isolate(container.isolation.clone());
+        }
         if let Some(seed) = own_seed {
             kernel.reseed_choices(&mut Rng::new(seed));
         }
@@ -101,7 +106,8 @@ impl Machine {
             host: host.into(),
             kernel,
             program,
-            first_pid: pid,
+            first_pid: pid.max(INIT + 1),
+            starts: 0,
             jobs: BTreeMap::new(),
             fate: Fate::default(),
             is_first_life,
@@ -253,7 +259,7 @@ impl Machine {
 
     fn refusal(&self, what: &str) -> Refusal {
         let setting = self.state.program.harness.as_ref().map(|harness| harness.code.timeout_setting);
-        let setting = setting.unwrap_or("`timeout` in the experiment");
+        let setting = setting.unwrap_or(self.state.host.timeout_setting);
         match self.processes.real().take_stuck() {
             Some(timeout) => Refusal::Stuck(format!(
                 "has run for {timeout:?} {STUCK} {what}. That may be an endless loop, or a long busy wait. \
@@ -289,9 +295,10 @@ impl Machine {
     }
 
     fn start(&mut self, pid: u32) -> Result<(), String> {
-        let Self { state: State { host, kernel, program, fate, template, .. }, processes } = self;
+        let Self { state: State { host, kernel, program, fate, starts, template, .. }, processes } = self;
         let HostSpec { command, environment, .. } = &**host;
-        *fate = Fate::default();
+        *fate = Fate { restarts: *starts, ..Fate::default() };
+        *starts += 1;
         program.harness.iter_mut().for_each(|harness| harness.begin());
         match template {
             Some(template) => *processes = Processes::new(template.fork(pid)?, None),
@@ -335,7 +342,7 @@ impl Machine {
             kernel.run(&mut guest, Input::Unpark)?;
         }
         fate.restart = guest.program.harness.as_ref().and_then(|harness| harness.restart);
-        let policy = Policy { restart: fate.restart.unwrap_or(host.policy.restart), ..host.policy };
+        let policy = Policy { restart: host.policy.restart_after(*fate), ..host.policy };
         if !kernel.has(Behaviour::EveryExitIsJudged) {
             let failed = kernel.take_exits().into_iter().find(|exit| exit.fails_the_command());
             outcome.failure = failed.map(|exit| Breakdown::of_exit(exit.status(), exit.to_string()));
@@ -389,6 +396,7 @@ impl Machine {
         if host.container.is_some() {
             outcome.ports = kernel.open_ports();
         }
+        outcome.shared_ports = kernel.shared_ports();
         outcome.is_busy = kernel.is_busy();
         outcome.may_leave_remains = kernel.may_leave_remains();
         outcome.effects = kernel.take_effects();

@@ -5,6 +5,7 @@ mod assertions;
 mod birth;
 mod config;
 mod endings;
+mod endpoints;
 pub(crate) mod events;
 pub(crate) mod inspect;
 mod launch;
@@ -21,7 +22,7 @@ use std::sync::{Mutex, Weak};
 
 use rumormill_core::behaviour::Behaviour;
 use rumormill_core::facts::{ClientCall, Complaint, Refusal};
-use rumormill_core::plan::{Ending, STOP_TIMEOUT};
+use rumormill_core::plan::Ending;
 use rumormill_core::{Context, Duration, Instant, Never, PeerId, Protocol, Rng};
 use rumormill_kernel::driver::{Driver, Input};
 use rumormill_kernel::state::HostState;
@@ -283,12 +284,13 @@ impl Protocol for Supervised {
         self.fate.is_stopping = true;
         let has_command = self.startup.has_started_command() && !self.fate.has_ended;
         if cx.situation().ending == Ending::Kill || !cx.situation().has(Behaviour::OrderlyStops) || !has_command {
+            self.set_has_left(cx.config, true);
             return self.run(cx, Some(Input::Kill));
         }
         self.run(cx, Some(Input::Terminate));
         if !self.fate.has_ended {
             cx.delay_stop();
-            cx.set_timer(STOP_TIMEOUT, Timer::StopTimeout);
+            cx.set_timer(self.spec(cx.config).stop_timeout, Timer::StopTimeout);
         }
     }
 }

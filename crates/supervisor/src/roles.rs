@@ -6,6 +6,7 @@
 mod client;
 pub(crate) mod container;
 pub(crate) mod hosted;
+pub(crate) mod rehearsal;
 pub(crate) mod self_tested;
 pub(crate) mod server;
 pub(crate) mod tester;
@@ -34,13 +35,14 @@ pub(crate) fn cast(config: &Config, number: u32) -> Vec<Box<dyn Role>> {
     let mut roles: Vec<Box<dyn Role>> = vec![match &config.cluster {
         Some(cluster) => Arc::clone(cluster).role(number),
         None if deployment.code.is_some() => Box::new(hosted::Hosted::default()),
+        None if declared.requests.is_some() && config.is_rehearsal => Box::new(rehearsal::Rehearsal::default()),
         None if declared.client => Box::new(client::Client::default()),
         None => Box::new(server::Server::default()),
     }];
     if deployment.judge_themselves() {
         roles.push(Box::new(self_tested::SelfTested));
     }
-    if declared.has_tests() && deployment.own_tests.trial.is_some() {
+    if declared.has_tests() && deployment.own_tests.trial.is_some() && !config.is_rehearsal {
         roles.push(Box::new(tester::Tester::default()));
     }
     let is_watched = deployment.judge_themselves() || config.watches_health && declared.from_compose;

@@ -60,6 +60,8 @@ pub use query::{
 };
 pub use recorder::{RecordError, Recorder};
 pub use report::{Explanation, report};
+#[doc(hidden)]
+pub use report::{SearchPage, SearchRow};
 pub use run::{Damage, OpenError, Run};
 pub use run_file::{Build, Messages, Mode, Parent, Platform, RunFile, State, Target, Violation};
 pub use segment::ReadError;

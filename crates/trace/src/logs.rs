@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use rumormill_core::Instant;
 use rumormill_core::explanation::Names;
+use rumormill_core::facts::health::{HEALTH, TESTS};
 use rumormill_core::facts::{ClientCall, Refusal};
 use rumormill_core::plan::words::SCAFFOLDING;
 use rumormill_core::property::label;
@@ -64,6 +65,8 @@ pub enum LineKind {
     Fault,
     /// The violation of a property.
     Violation,
+    /// A change in a service's health, or a result of its tests.
+    Health,
 }
 
 impl Logs {
@@ -103,6 +106,7 @@ impl Logs {
             (Kind::Note, _) if self.only.is_some_and(|only| only != peer) => {}
             (Kind::Note, "") => self.push(event, LineKind::Output, text),
             (Kind::Note, "warning") => self.push(event, LineKind::Output, &format!("warning: {text}")),
+            (Kind::Note, HEALTH | TESTS) => self.push(event, LineKind::Health, text),
             (Kind::Note, OUTPUT) => self.append(event),
             (Kind::Note, READY) if event.value == 0 && !text.is_empty() => _ = self.unready.insert(peer, text.clone()),
             (Kind::Note, READY) => _ = self.unready.remove(&peer),

@@ -24,7 +24,7 @@ pub struct Checker {
     /// For `bank` in a simulation: the number of accounts, and the greatest amount of a transfer.
     pub(super) accounts: u32,
     pub(super) max_transfer: u32,
-    /// For `queue`: whether no element may be delivered twice.
+    /// For `queue` and `set`: whether no element may be delivered twice, or be twice in one read.
     pub is_exactly_once: bool,
     /// In a simulation whose clients also have operations that the model does not see: what the `f` of its own start with.
     pub prefix: Option<String>,
@@ -54,7 +54,9 @@ impl std::str::FromStr for Checker {
         for word in words {
             match word.parse() {
                 Ok(model) => consistency.push(model),
-                Err(_) if matches!(checker.model, Model::Bank | Model::Queue) => checker.set_option(word)?,
+                Err(_) if matches!(checker.model, Model::Bank | Model::Queue | Model::Set) => {
+                    checker.set_option(word)?
+                }
                 Err(why) => return Err(why),
             }
         }
@@ -101,7 +103,7 @@ impl Checker {
                 ));
             }
             _ if word == "exactly-once" => self.is_exactly_once = true,
-            _ => return Err(format!("queue has no option {word:?}; its only one is exactly-once")),
+            _ => return Err(format!("this workload has no option {word:?}; its only one is exactly-once")),
         }
         Ok(())
     }
@@ -154,7 +156,7 @@ impl Checker {
             Model::Counter => counter_and_bank::counter(self, entries, analysis),
             Model::Bank => counter_and_bank::bank(self, entries, analysis),
             Model::Queue => queue::check(self, entries, analysis),
-            Model::Set | Model::SetFull => sets::check(self.model, entries, analysis),
+            Model::Set | Model::SetFull => sets::check(self, entries, analysis),
             Model::RwRegister | Model::ListAppend => txn::check(self, entries, analysis),
         }
     }

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Analysis, BadInput, Datum, Entry, Model, Outcome};
+use super::{Analysis, BadInput, Checker, Datum, Entry, Model, Outcome};
 use crate::jepsen::ELEMENTS_LOST;
 
 struct Element<'a> {
@@ -20,7 +20,8 @@ struct Element<'a> {
     finally_absent: Option<&'a Entry<'a>>,
 }
 
-pub(super) fn check(model: Model, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
+pub(super) fn check(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
+    let model = checker.model;
     let (mut elements, mut reads) = (BTreeMap::<&Datum, Element<'_>>::new(), Vec::new());
     for entry in entries {
         match &*entry.operation.f {
@@ -49,6 +50,10 @@ pub(super) fn check(model: Model, entries: &[Entry<'_>], analysis: &mut Analysis
     for &read in &reads {
         let mut members: Vec<&Datum> = read.result.items().ok_or_else(|| read.expected("a list"))?.iter().collect();
         members.sort();
+        if let Some(pair) = members.windows(2).find(|pair| checker.is_exactly_once && pair[0] == pair[1]) {
+            let witness = elements.get(pair[0]).map(|element| element.add.index).into_iter().chain([read.index]);
+            analysis.report("duplicate", witness, || format!("a read has {} more than once", pair[0].brief()));
+        }
         members.dedup();
         let is_added = |member: &&Datum| {
             elements.get(member).is_some_and(|element| Some(element.add.operation.invoked) < read.operation.completed)

@@ -83,8 +83,23 @@ pub(crate) struct ReportArgs {
     /// Write a sweep's results to this file, one row per run
     #[arg(long, value_name = "FILE")]
     pub(crate) csv: Option<PathBuf>,
+    /// Also write a search's result to this file, as a self-contained HTML page
+    #[arg(long, value_name = "FILE", value_parser = report_file)]
+    pub(crate) report: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) json: JsonArgs,
+}
+
+/// Rejects a wrong path before the search has spent its time. The ending keeps `--report compose.yaml` from overwriting that.
+pub(crate) fn report_file(text: &str) -> Result<PathBuf, String> {
+    let path = PathBuf::from(text);
+    if path.extension().is_none_or(|ending| ending != "html") || path.is_dir() {
+        return Err("name a file that ends in .html, such as report.html".into());
+    }
+    match path.parent().filter(|folder| !folder.as_os_str().is_empty() && !folder.is_dir()) {
+        Some(folder) => Err(format!("there is no folder {}; create it first", folder.display())),
+        None => Ok(path),
+    }
 }
 
 fn shard(text: &str) -> Result<(u32, u32), String> {

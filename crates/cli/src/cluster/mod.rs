@@ -16,7 +16,7 @@ use serde_json::json;
 use self::args::{ClusterArgs, ReportArgs};
 use crate::bar::Bar;
 use crate::interrupt::Interrupt;
-use crate::search_report::{self, program, shell_word};
+use crate::search_report::{self, Reporter, RowCommand, program, shell_word};
 use crate::{CommandResult, Context, Exit, Failure, Run, output, sweep};
 
 /// The parent directory of all Slurm job directories.
@@ -332,11 +332,15 @@ impl<'a> Coordinator<'a> {
     fn finish(self, copy: Option<&Path>) -> CommandResult {
         let Self { workbench, report, results, interrupt, bar } = self;
         let is_incomplete = !results.missing().is_empty();
+        let title = &results.job().name();
         let progress = |step| search_report::show_shrinking(&bar, step);
         let merged = workbench.merge(results, copy, &report.failures, progress, interrupt.flag());
         bar.clear();
         match merged.map_err(|problems| if is_incomplete { Failure::run(problems) } else { problems.into() })? {
-            Merged::Found(found) => search_report::report(&found, report.json, &interrupt),
+            Merged::Found(found) => {
+                let command = RowCommand::new(&workbench.gallery);
+                Reporter { title, command, args: report, workbench, interrupt: &interrupt }.report(&found)
+            }
             Merged::Swept(swept, runs) => sweep::report(&swept, &runs, report.csv.as_deref(), report.json, &interrupt),
         }
     }

@@ -62,7 +62,7 @@ impl Run for LogsArgs {
         logs.notes.extend(logs.unready.values().map(|lack| format!("not ready at the end: {lack}")));
         if let Some(host) = &self.host {
             let peer = find_host(host, &logs, peers)?;
-            logs.lines.retain(|line| line.kind != LineKind::Output || line.peer == peer);
+            logs.lines.retain(|line| !matches!(line.kind, LineKind::Output | LineKind::Health) || line.peer == peer);
             files.retain(|file| file.peer == peer);
         }
         for line in &mut logs.lines {
@@ -152,6 +152,7 @@ fn print_text(logs: &Logs, files: &[OutputFile]) -> anyhow::Result<()> {
     let origin = |line: &Line| match line.kind {
         LineKind::Output => logs.names.of(line.peer),
         LineKind::Violation => "violated".into(),
+        LineKind::Health => "health".into(),
         _ => "fault".into(),
     };
     let width = logs.lines.iter().map(|line| origin(line).chars().count()).max().unwrap_or(0);

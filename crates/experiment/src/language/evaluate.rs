@@ -218,6 +218,7 @@ fn globals() -> &'static Globals {
             .with(adaptive::functions)
             .with(programs::functions)
             .with(hosts::functions)
+            .with(super::requests::functions)
             .with(call::experiment_function)
             .build()
     })

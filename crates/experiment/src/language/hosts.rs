@@ -52,8 +52,11 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
     }
 
     /// The services of a Compose file, as hosts. A call that works is replaced before the evaluation.
-    fn compose(file: &str) -> anyhow::Result<Data> {
-        anyhow::bail!("compose() needs an experiment on disk, and the name itself: write exactly compose({file:?})")
+    fn compose<'v>(file: Value<'v>) -> anyhow::Result<Data> {
+        anyhow::bail!(
+            "compose() needs an experiment on disk, and the name itself: write exactly compose({})",
+            file.to_repr()
+        )
     }
 
     /// For a host's `files`: a copy of a real file or folder.

@@ -16,6 +16,7 @@ mod hosts;
 mod precheck;
 mod programs;
 mod read;
+mod requests;
 mod rewrite;
 mod scan;
 mod text;

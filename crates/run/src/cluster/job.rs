@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rumormill_core::secrets;
-use rumormill_experiment::{Experiment, Problem, Problems, ProgramKind, Values};
+use rumormill_experiment::{ComposeOptions, Experiment, Problem, Problems, ProgramKind, Values};
 use rumormill_programs::python::{self, Interpreter};
 use serde::{Deserialize, Serialize};
 
@@ -56,6 +56,8 @@ pub struct Job {
     /// The values of the experiment's secrets, in a job that is shipped with its files.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) secrets: BTreeMap<String, String>,
+    #[serde(default, skip_serializing_if = "ComposeOptions::is_empty")]
+    compose: ComposeOptions,
     values: Values,
     mode: Mode,
     check: Option<Vec<String>>,
@@ -87,6 +89,7 @@ impl Workbench {
             python: interpreter_of(&experiment),
             images: Images::new(),
             secrets: BTreeMap::new(),
+            compose: self.gallery.compose_options().clone(),
             values,
             mode,
             check,
@@ -105,6 +108,11 @@ impl Workbench {
         Ok(job)
     }
 
+    /// Returns a workbench that reads a Compose file as the job's submitter did.
+    pub(super) fn for_job(&self, job: &Job) -> Self {
+        Self { gallery: self.gallery.clone().with_compose_options(job.compose.clone()), ..self.clone() }
+    }
+
     /// Builds the job's run request for this machine. Uses the first experiment that matches the job's fingerprint,
     /// trying the name that the user gave, then the original path, then the unpacked bundle `copy`.
     pub(super) fn order_of(&self, job: &Job, copy: Option<&Path>, may_use_original: bool) -> Result<Order, Problems> {
@@ -119,8 +127,9 @@ impl Workbench {
         let shipped = job.file.as_ref().map(|file| bundle::source_file(file, &job.images));
         let copy = copy.zip(shipped).map(|(root, file)| text(bundle::unpacked_path(root, &file)));
         let mut names = originals.filter(|_| may_use_original || copy.is_none()).chain(copy.clone());
+        let gallery = self.for_job(job).gallery;
         let matches_fingerprint = |name: &String| {
-            self.gallery.find(name).is_ok_and(|found| job.fingerprint_of(&found).is_ok_and(|it| it == job.fingerprint))
+            gallery.find(name).is_ok_and(|found| job.fingerprint_of(&found).is_ok_and(|it| it == job.fingerprint))
         };
         let changed = || {
             let message = format!("the experiment {} is missing, or has changed since the job began", job.experiment);
@@ -130,7 +139,7 @@ impl Workbench {
     }
 
     pub(super) fn bundle_of(&self, job: &Job, copy: Option<&Path>) -> Result<(Job, Bundle), Problems> {
-        let experiment = self.gallery.find(&self.order_of(job, copy, true)?.experiment)?;
+        let experiment = self.for_job(job).gallery.find(&self.order_of(job, copy, true)?.experiment)?;
         let bundle = Bundle::of(&experiment, &job.all_values(&experiment)).map_err(problem)?;
         Ok((Job { file: bundle::file_of(&experiment), secrets: secrets::remembered(), ..job.clone() }, bundle))
     }

@@ -262,7 +262,7 @@ impl Workbench {
             return Ok(Merged::Swept(Box::new(sweep), runs));
         }
         let (order, (search, effort)) = (self.order_of(&job, copy, true)?, search(&job, 1, failures));
-        let found = self.explore_by(&order, &search, effort, &progress, cancel, &mut |search| {
+        let found = self.for_job(&job).explore_by(&order, &search, effort, &progress, cancel, &mut |search| {
             search.merge(std::mem::take(&mut parts))
         });
         Ok(Merged::Found(Box::new(found?)))

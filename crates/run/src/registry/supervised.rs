@@ -85,7 +85,7 @@ pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str))
     let mut programs = read(&program, &environment)?;
     // A saved failure has all that its release has learned from trials.
     while programs.needs_trial() && saved_hashes.is_null() {
-        let learned = try_out(&program, &programs, note);
+        let learned = try_out(&program, &programs, note)?;
         program.arguments.extend(learned);
         programs = read(&program, &environment)?;
     }
@@ -118,16 +118,16 @@ pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str))
     Ok(Arc::new(Entry { program, programs, changes, warnings }))
 }
 
+/// The arguments that a trial fills in.
+type Learned = Result<Map<String, Value>, String>;
+
 /// A command loads its experiment several times. The trial runs again only if the services or their files have changed.
-fn try_out(program: &Program, programs: &Arc<Deployment>, note: fn(&str)) -> Map<String, Value> {
-    static TRIALS: Mutex<BTreeMap<String, Map<String, Value>>> = Mutex::new(BTreeMap::new());
+fn try_out(program: &Program, programs: &Arc<Deployment>, note: fn(&str)) -> Learned {
+    static TRIALS: Mutex<BTreeMap<String, Learned>> = Mutex::new(BTreeMap::new());
     let inputs = json!([program.arguments, programs.hashes()]).to_string();
     let mut trials = TRIALS.lock().unwrap_or_else(PoisonError::into_inner);
     let run = || {
-        note(match program.arguments.contains_key("trial") {
-            false => "running the services once without faults, to see what they do",
-            true => "running the tests without faults, to see whether they can repeat",
-        });
+        note(programs.purpose_of_trial());
         programs.arguments_from_trial()
     };
     trials.entry(inputs).or_insert_with(run).clone()

@@ -1,7 +1,10 @@
 //! Joins what a host declares with the configuration of its image, by Docker's rules.
 
 mod binds;
+mod images;
+mod implied;
 mod mounts;
+pub(crate) mod networks;
 mod users;
 
 use std::collections::BTreeMap;
@@ -10,13 +13,14 @@ use std::sync::Arc;
 
 use nix::sys::signal::Signal;
 use rumormill_core::coverage::hash;
-use rumormill_images::Image;
-use rumormill_kernel::fs::{Mount, Owner};
+use rumormill_images::{Fifo, Image};
+use rumormill_kernel::fs::{LowerFile, Mount, Owner};
 use rumormill_kernel::linux;
 
 use super::declared::{Declared, File};
 use super::root::{Item, Root, join};
 use crate::machine::sdk;
+use mounts::Origin;
 
 pub(crate) use mounts::DeclaredMount;
 
@@ -38,6 +42,10 @@ pub(crate) struct Container {
     /// The sources of its bind mounts that do not exist.
     pub missing: Vec<String>,
     pub process: linux::Container,
+    pub isolation: linux::Isolation,
+    /// The same without the volumes and FIFOs of images, if there are any. That is what it is in a run without
+    /// [`DockerRuntime`](rumormill_core::behaviour::Behaviour::DockerRuntime).
+    pub former: Option<Arc<Self>>,
     /// The words before a command, and the command of a host that gives none.
     entrypoint: Vec<String>,
     default_command: Vec<String>,
@@ -53,24 +61,49 @@ impl std::hash::Hash for Container {
 /// Gives each host that names an image its container.
 pub(crate) fn create_all(hosts: &mut [Declared], folder: &Path, open: OpenImage<'_>) -> Result<(), String> {
     hosts.iter_mut().filter(|host| host.image.is_some()).for_each(mounts::add_shared_memory);
-    let mut containers = Vec::new();
-    for host in hosts.iter() {
-        let Some(reference) = &host.image else { continue };
-        let image = open(reference, &folder.join(host.image_folder.as_deref().unwrap_or_default()));
-        let container = image.and_then(|image| Container::new(host, image, folder));
-        containers.push((host, container.map_err(|why| format!("{}: {why}", host.name))?));
+    let images = images::open_all(hosts, folder, open)?;
+    implied::add_all(hosts, &images)?;
+    let has_volumes = hosts.iter().flat_map(|host| &host.mounts).any(|mount| mount.origin == Origin::Image);
+    let has_fifos = images.iter().flatten().any(|image| !image.fifos.is_empty());
+    let containers = create(hosts, &images, folder, false)?;
+    // What cannot be created in the former way has no saved failure either.
+    let former = (has_volumes || has_fifos).then(|| create(hosts, &images, folder, true).unwrap_or_default());
+    let mut former = former.into_iter().flatten().map(Arc::new);
+    for (host, container) in hosts.iter_mut().filter(|host| host.image.is_some()).zip(containers) {
+        host.container = Some(Arc::new(Container { former: former.next(), ..container }));
     }
-    mounts::add_all(&mut containers, folder)?;
-    let containers = Vec::from_iter(containers.into_iter().map(|(_, container)| container));
+    Ok(())
+}
+
+fn create(
+    hosts: &[Declared],
+    images: &[Option<Arc<Image>>],
+    folder: &Path,
+    is_former: bool,
+) -> Result<Vec<Container>, String> {
+    let mut containers = Vec::new();
+    for (host, image) in hosts.iter().zip(images) {
+        let Some(image) = image else { continue };
+        let mut container =
+            Container::new(host, Arc::clone(image), folder).map_err(|why| format!("{}: {why}", host.name))?;
+        for &Fifo { ref path, mode, user, group, .. } in image.fifos.iter().filter(|_| !is_former) {
+            let fifo = Item { file: LowerFile::fifo(mode), owner: Owner { user, group }, contents: None };
+            container.root.lay(path, fifo.alone());
+        }
+        containers.push((host, container));
+    }
+    mounts::add_all(&mut containers, folder, is_former)?;
     let has_replicas = have_common_name(hosts);
-    for (host, mut container) in hosts.iter_mut().filter(|host| host.image.is_some()).zip(containers) {
+    for (host, container) in &mut containers {
         sdk::add_to_image(&mut container.root).map_err(|why| format!("{}: {why}", host.name))?;
         // It stays where it is, also in a volume at `/run`.
         container.process.mounts.push(Mount { path: sdk::FOLDER.into(), is_read_only: false, volume: None });
         container.process.has_replicas = has_replicas;
-        host.container = Some(Arc::new(container));
+        container.isolation.is_read_only = host.read_only;
+        container.isolation.is_offline = host.network_owner.is_some_and(|owner| hosts[owner as usize - 1].is_offline());
+        container.isolation.domain.clone_from(&host.domainname);
     }
-    Ok(())
+    Ok(containers.into_iter().map(|(_, container)| container).collect())
 }
 
 fn have_common_name(hosts: &[Declared]) -> bool {
@@ -113,6 +146,8 @@ impl Container {
                 mounts: Vec::new(),
                 has_replicas: false,
             },
+            isolation: linux::Isolation::default(),
+            former: None,
             entrypoint: host.entrypoint.as_ref().unwrap_or(&config.entrypoint).clone(),
             // Another entry point also drops the image's command.
             default_command: if host.entrypoint.is_some() { Vec::new() } else { config.command.clone() },

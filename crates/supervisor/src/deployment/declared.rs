@@ -4,18 +4,25 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 use std::num::NonZero;
 use std::sync::Arc;
+use std::time::Duration;
 
+use rumormill_core::plan::STOP_TIMEOUT;
 use rumormill_kernel::linux::{DISK_BYTES, Privileges};
 use serde::Deserialize;
 
 use super::accounts;
-use super::container::{Container, DeclaredMount};
+use super::container::{Container, DeclaredMount, networks};
 use super::copies::Copies;
+use super::host::HTTP_CLIENT;
 use super::policy::{Policy, Restart};
 use super::probing::{HealthCheck, Probing};
 use super::trial::Trial;
+use super::workload::OF_REQUESTS;
 
 const HOSTS_MAX: usize = 200;
+
+/// A longer `stop_grace_period` is cut to this.
+const STOP_TIMEOUT_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// The sizes that a disk can have. The simulator keeps what is on it in memory.
 const DISK_SIZES: std::ops::RangeInclusive<u64> = 1 << 20..=1 << 40;
@@ -58,6 +65,8 @@ pub(crate) struct Declared {
     pub files: BTreeMap<String, File>,
     pub environment: BTreeMap<String, String>,
     pub client: bool,
+    /// The arguments of `http_client(..)`, which say what our own client program is to send.
+    pub requests: Option<serde_json::Value>,
     pub test: Test,
     /// Whether its health check asks for a role, and so counts only at its first start.
     pub role_check: bool,
@@ -78,7 +87,20 @@ pub(crate) struct Declared {
     pub working_dir: Option<String>,
     pub groups: Vec<String>,
     pub stop_signal: Option<String>,
+    /// In seconds.
+    pub stop_grace_period: Option<f64>,
     pub mounts: Vec<DeclaredMount>,
+    pub volumes_from: Vec<VolumesFrom>,
+    pub read_only: bool,
+    pub init: bool,
+    pub restarts_max: Option<u32>,
+    pub domainname: Option<String>,
+    /// The host whose network it shares, or `host` or `none`.
+    pub network_of: Option<String>,
+    /// Whether its image is built, and not pulled.
+    pub is_built: bool,
+    /// Further names that its image may have.
+    pub other_images: Vec<String>,
     /// Whether it is a service of a Compose file, whose texts have no placeholders.
     pub from_compose: bool,
     /// Whether that service declares ports.
@@ -87,11 +109,23 @@ pub(crate) struct Declared {
     pub notes: Vec<String>,
     #[serde(skip)]
     pub container: Option<Arc<Container>>,
+    /// The number of the host whose addresses it has, if it has `network_of`.
+    #[serde(skip)]
+    pub network_owner: Option<u32>,
     #[serde(skip)]
     pub probing: Option<Probing>,
     /// The real files that `files` names.
     #[serde(skip)]
     pub copies: Copies,
+}
+
+/// Another host, all of whose volumes and bind mounts a host has too.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct VolumesFrom {
+    pub host: String,
+    #[serde(default)]
+    pub read_only: bool,
 }
 
 /// What shows that a host is ready.
@@ -138,6 +172,7 @@ impl Servers {
             Declared::deserialize(host).map_err(|error| format!("servers: the host {}: {error}", host["name"]))?;
         }
         let mut servers: Self = serde_json::from_value(arguments).map_err(|error| format!("servers: {error}"))?;
+        servers.add_http_client()?;
         let hosts = &servers.hosts;
         if !(1..=HOSTS_MAX).contains(&hosts.len()) {
             return Err(format!("servers needs 1 to {HOSTS_MAX} hosts, not {}", hosts.len()));
@@ -148,8 +183,22 @@ impl Servers {
                 "a workload, such as \"register\", and a host with client = True need each other; add both".into()
             );
         }
+        networks::join(&mut servers.hosts)?;
         servers.order_starts()?;
         Ok(servers)
+    }
+
+    /// Gives the host of `http_client(..)` its program, and the test its workload.
+    fn add_http_client(&mut self) -> Result<(), String> {
+        let clients = self.hosts.iter().filter(|host| host.client).count();
+        let Some(host) = self.hosts.iter_mut().find(|host| host.requests.is_some()) else { return Ok(()) };
+        if clients > 1 || self.workload.is_some() {
+            return Err("http_client(..) brings its own workload; remove `workload`, and the other clients".into());
+        }
+        // The options keep the user's own modules and variables out of it.
+        host.command = vec![crate::python::interpreter(), "-I".into(), "-S".into(), HTTP_CLIENT.into()];
+        self.workload = Some(OF_REQUESTS.into());
+        Ok(())
     }
 
     /// Decides what shows that each host is ready, once its image is known.
@@ -227,6 +276,8 @@ impl Declared {
     pub fn policy(&self, is_own_judge: bool) -> Policy {
         Policy {
             restart: self.restart,
+            // For Docker, zero means no limit.
+            restarts_max: self.restarts_max.filter(|most| *most > 0).unwrap_or(u32::MAX),
             may_die: self.may_die,
             may_abort: self.may_abort,
             is_own_judge,
@@ -272,6 +323,13 @@ impl Declared {
         })
     }
 
+    /// Returns the time between its stop signal and `SIGKILL`.
+    pub fn stop_timeout(&self) -> Result<Duration, String> {
+        let Some(seconds) = self.stop_grace_period else { return Ok(STOP_TIMEOUT) };
+        Duration::try_from_secs_f64(seconds.min(STOP_TIMEOUT_MAX.as_secs_f64()))
+            .map_err(|_| format!("the stop_grace_period of {} is negative; write 0 or more seconds", self.name))
+    }
+
     pub fn disk_bytes(&self) -> Result<u64, String> {
         let Some(text) = &self.disk_size else { return Ok(DISK_BYTES) };
         let bytes =
@@ -302,12 +360,18 @@ impl Declared {
         };
         let is_plain = self.from_compose && is_word(name)
             || is_word(name) && name.starts_with(|letter: char| letter.is_ascii_alphabetic()) && !name.contains('_');
-        let mut other_names = self.hostname.iter().chain(&self.aliases).chain(self.extra_hosts.keys());
+        let mut other_names =
+            self.hostname.iter().chain(&self.domainname).chain(&self.aliases).chain(self.extra_hosts.keys());
         let needs_image = self.entrypoint.is_some()
             || self.working_dir.is_some()
             || self.stop_signal.is_some()
             || !self.groups.is_empty()
             || !self.mounts.is_empty();
+        let needs_container = self.init
+            || self.read_only
+            || self.network_of.is_some()
+            || self.domainname.is_some()
+            || !self.volumes_from.is_empty();
         let is_unusable = |address: &Ipv4Addr| {
             address.is_loopback()
                 || address.is_unspecified()
@@ -324,6 +388,8 @@ impl Declared {
             Err(format!("{name} cannot have the address {address}; choose a free one, such as 172.20.0.5"))
         } else if needs_image && self.image.is_none() {
             Err(format!("{name} needs an image for entrypoint, working_dir, groups, stop_signal or mounts"))
+        } else if needs_container && self.image.is_none() {
+            Err(format!("{name} needs an image for init, read_only, network_of, domainname or volumes_from"))
         } else if self.has_tests() && !self.from_compose {
             Err(format!("{name} is no service of a Compose file, so it cannot have `test`; use run_command(..)"))
         } else if self.command.is_empty() && self.image.is_none() {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use rumormill_core::Parameters;
 use rumormill_core::behaviour::{Behaviour, Behaviours};
@@ -43,6 +44,11 @@ const PYTHON_FOLDER: &str = "/tmp/.python";
 const PYTHON_CLIENT: &str = include_str!("../../python/client.py");
 const PYTHON_CHECKS: &str = include_str!("../../python/checks.py");
 
+/// The path of the program of `http_client(..)`, its text, and the variable that has its requests.
+pub(super) const HTTP_CLIENT: &str = "/tmp/.python/http_client.py";
+const HTTP_CLIENT_TEXT: &str = include_str!("../../python/_http_client.py");
+const REQUESTS: &str = "RUMORMILL_REQUESTS";
+
 /// Paths with their contents.
 type Files = Vec<(String, String)>;
 
@@ -60,6 +66,8 @@ pub(crate) struct HostSpec {
     pub privileges: Privileges,
     pub root: Arc<Root>,
     pub container: Option<Arc<Container>>,
+    /// These two of a container, for a run without [`Behaviour::DockerRuntime`].
+    pub former: Option<(Arc<Root>, Arc<Container>)>,
     pub command: Vec<String>,
     pub setup: Option<Vec<String>>,
     pub ready: Option<Ready>,
@@ -84,9 +92,21 @@ pub(crate) struct HostSpec {
     /// Whether its random choices depend on their times, and not on their order.
     pub draws_by_time: bool,
     pub policy: Policy,
+    /// The time between its stop signal and `SIGKILL`.
+    pub stop_timeout: Duration,
+    /// Where the user can allow a program more CPU time between two system calls.
+    pub timeout_setting: &'static str,
 }
 
 impl HostSpec {
+    /// Returns the host as it is in a run with these behaviours.
+    pub fn under(&self, behaviours: Behaviours) -> Self {
+        match self.former.clone().filter(|_| !behaviours.has(Behaviour::DockerRuntime)) {
+            Some((root, container)) => Self { root, container: Some(container), ..self.clone() },
+            None => self.clone(),
+        }
+    }
+
     /// Sets its command, which follows the entry point of an image.
     pub fn set_command(&mut self, words: Vec<String>) {
         self.command = if let Some(container) = &self.container { container.command(words) } else { words };
@@ -122,6 +142,19 @@ impl HostSpec {
     }
 }
 
+impl Declared {
+    fn full_name(&self) -> Option<String> {
+        Some(format!("{}.{}", self.hostname(), self.domainname.as_ref()?))
+    }
+
+    /// Returns the lines that Docker writes to `/etc/hosts`. Only its name server knows the other containers.
+    fn own_names(&self, address: Option<IpAddr>) -> Vec<(IpAddr, String)> {
+        let extra = self.extra_hosts.iter().map(|(name, address)| (*address, name.clone()));
+        let names = Vec::from_iter(self.full_name().into_iter().chain([self.hostname().into()]));
+        extra.chain(address.map(|address| (address, names.join(" ")))).collect()
+    }
+}
+
 impl Deployment {
     pub(crate) fn host(&self, names: &[String], index: usize, parameters: &Parameters) -> Result<HostSpec, String> {
         let mut host = self.machine(names, index, parameters)?;
@@ -141,20 +174,30 @@ impl Deployment {
     fn machine(&self, names: &[String], index: usize, parameters: &Parameters) -> Result<HostSpec, String> {
         let declared = self.declared(index as u32 + 1);
         let name = &names[index];
+        let addresses = self.shared_addresses();
         let placeholders = if self.are_nodes() || self.code.is_some() || declared.from_compose {
             Placeholders::default()
         } else {
-            Placeholders::new(names, &self.addresses, index, &self.folder, parameters)
+            Placeholders::new(names, &addresses, index, &self.folder, parameters)
         };
         let hostname = declared.hostname.as_ref().unwrap_or(name);
-        let known = self.names_known_to(declared, names);
+        let known = self.names_known_to(declared, names, &addresses);
         let files = self.files(declared, etc::names(&known, hostname), &placeholders)?;
         let checks = declared.client.then(|| (format!("{PYTHON_FOLDER}/rumormill/checks.py"), PYTHON_CHECKS.into()));
+        let mut former = None;
         let (root, files, system_files) = match &declared.container {
             Some(container) => {
-                let resolver = ("/etc/host.conf".into(), etc::ALL_ADDRESSES.into());
-                let root = container.root_with(&Vec::from_iter(files.into_iter().chain(checks).chain([resolver])));
-                (Arc::new(root.map_err(|why| format!("the files of {name}: {why}"))?), Vec::new(), Vec::new())
+                let root_of = |container: &Container, mut files: Files| {
+                    files.extend(checks.clone());
+                    files.push(("/etc/host.conf".into(), etc::ALL_ADDRESSES.into()));
+                    container.root_with(&files).map(Arc::new).map_err(|why| format!("the files of {name}: {why}"))
+                };
+                let older = container.former.as_ref().unwrap_or(container);
+                former = Some((root_of(older, files)?, Arc::clone(older)));
+                let address = (!container.isolation.is_offline).then(|| addresses.of(index as u32 + 1, false));
+                let listed = if declared.from_compose { &declared.own_names(address) } else { &known };
+                let files = self.files(declared, etc::of_docker(container, listed, hostname), &placeholders)?;
+                (root_of(container, files)?, Vec::new(), Vec::new())
             }
             None => {
                 let in_home = |(path, text)| (Path::new(HOME).join(path).display().to_string(), text);
@@ -171,11 +214,12 @@ impl Deployment {
             hosts: names.len() as u32,
             name: name.clone(),
             hostname: hostname.clone(),
-            addresses: self.addresses.clone(),
-            names: etc::records(&known),
+            addresses,
+            names: if self.is_offline(index as u32 + 1) { Arc::default() } else { etc::records(&known) },
             privileges: declared.privileges()?,
             root,
             container: declared.container.clone(),
+            former,
             command: Vec::new(),
             setup: None,
             ready: None,
@@ -195,18 +239,35 @@ impl Deployment {
             has_jitter: self.code.is_some(),
             draws_by_time: self.hazards.is_some(),
             policy: declared.policy(self.workload.is_none() && !self.are_nodes()),
+            stop_timeout: declared.stop_timeout()?,
+            timeout_setting: match self.own_tests.compose_options {
+                Some(_) => "`timeout` under x-rumormill, at the top of the Compose file",
+                None => "`timeout` in the experiment",
+            },
         })
     }
 
-    /// Returns the lines of a host's `/etc/hosts`.
-    fn names_known_to(&self, host: &Declared, names: &[String]) -> Vec<(IpAddr, String)> {
+    fn shared_addresses(&self) -> Addresses {
+        if self.declared.iter().all(|host| host.network_owner.is_none()) {
+            return self.addresses.clone();
+        }
+        let owners = (1..).zip(&self.declared).map(|(number, host)| host.network_owner.unwrap_or(number));
+        self.addresses.clone().shared(owners.collect())
+    }
+
+    fn is_offline(&self, number: u32) -> bool {
+        self.declared(number).container.as_ref().is_some_and(|container| container.isolation.is_offline)
+    }
+
+    /// Returns all names that a host can resolve, as lines of `/etc/hosts`.
+    fn names_known_to(&self, host: &Declared, names: &[String], addresses: &Addresses) -> Vec<(IpAddr, String)> {
         let line = |(number, name): (u32, &String)| {
-            let Declared { hostname, aliases, .. } = self.declared(number);
+            let other @ Declared { hostname, aliases, .. } = self.declared(number);
             let all = hostname.iter().filter(|hostname| *hostname != name).chain([name]).chain(aliases);
-            (self.addresses.of(number, false), Vec::from_iter(all.cloned()).join(" "))
+            (addresses.of(number, false), Vec::from_iter(other.full_name().into_iter().chain(all.cloned())).join(" "))
         };
-        let extra = host.extra_hosts.iter().map(|(name, address)| (*address, name.clone()));
-        extra.chain((1..).zip(names).map(line)).collect()
+        let online = (1..).zip(names).filter(|(number, _)| !self.is_offline(*number));
+        host.own_names(None).into_iter().chain(online.map(line)).collect()
     }
 
     /// Adds the Python client and the declared texts, whose paths are relative.
@@ -215,6 +276,7 @@ impl Deployment {
             let modules = [("__init__", ""), ("client", PYTHON_CLIENT)];
             files.extend(modules.map(|(name, code)| (format!("{PYTHON_FOLDER}/rumormill/{name}.py"), code.into())));
         }
+        files.extend(host.requests.is_some().then(|| (HTTP_CLIENT.into(), HTTP_CLIENT_TEXT.into())));
         for (path, file) in &host.files {
             if let File::Text(text) = file {
                 files.push((path.clone(), placeholders.fill(text)?));
@@ -235,6 +297,7 @@ impl Deployment {
         for (name, value) in &host.environment {
             environment.insert(name, placeholders.fill(value)?);
         }
+        environment.extend(host.requests.as_ref().map(|requests| (REQUESTS, requests.to_string())));
         if self.code.is_some() {
             let used = environment.iter().map(|(name, value)| name.len() + value.len() + VARIABLE_BYTES).sum::<usize>();
             environment.insert("RUMORMILL_PADDING", ".".repeat(used.next_multiple_of(ENVIRONMENT_BYTES) - used));

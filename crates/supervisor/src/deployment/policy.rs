@@ -4,9 +4,8 @@ use rumormill_core::Duration;
 use rumormill_kernel::linux::Exit;
 use serde::Deserialize;
 
-/// The delay before a first restart, which is systemd's `RestartSec`. It doubles while the program keeps ending.
+/// The delay before a first restart, under systemd and Docker alike. It doubles while the program keeps ending.
 const RESTART_DELAY: Duration = Duration::from_millis(100);
-pub(crate) const RESTART_DELAY_MAX: Duration = Duration::from_secs(5);
 
 /// When a host's command is started again, as with systemd's `Restart=`.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash, Deserialize)]
@@ -22,6 +21,8 @@ pub(crate) enum Restart {
 #[derive(Clone, Copy, Hash)]
 pub(crate) struct Policy {
     pub restart: Restart,
+    /// How often that applies in one life.
+    pub restarts_max: u32,
     /// Whether crashes, errors and having no process left are accepted.
     pub may_die: bool,
     /// Whether `SIGABRT` counts as an exit with an error, and not as a crash.
@@ -41,6 +42,8 @@ pub(crate) struct Fate {
     pub has_failed: bool,
     /// Whether no process is left.
     pub has_ended: bool,
+    /// How often the command had started before in this life.
+    pub restarts: u32,
     /// The policy that hosted code has asked for.
     pub restart: Option<Restart>,
 }
@@ -60,15 +63,32 @@ impl Policy {
         }
     }
 
+    /// Returns the rule for the next end of the command.
+    pub fn restart_after(self, fate: Fate) -> Restart {
+        if fate.restarts < self.restarts_max { fate.restart.unwrap_or(self.restart) } else { Restart::No }
+    }
+
     /// Returns whether a host without processes starts its command again.
     pub fn restarts(self, fate: Fate) -> bool {
-        let restart = fate.restart.unwrap_or(self.restart);
+        let restart = self.restart_after(fate);
         let is_policy = restart == Restart::Always || restart == Restart::OnFailure && fate.has_failed;
         !fate.is_stopping && (is_policy || fate.is_signalled)
     }
 }
 
-/// Returns the delay before a restart, given the previous one and how long the program has run.
-pub(crate) fn restart_delay(previous: Duration, uptime: Duration) -> Duration {
-    if uptime > RESTART_DELAY_MAX { RESTART_DELAY } else { (2 * previous).clamp(RESTART_DELAY, RESTART_DELAY_MAX) }
+/// How the delay before a restart grows.
+pub(crate) struct Backoff {
+    delay_max: Duration,
+    /// A program that has run for longer gets the first delay again.
+    recovery_time: Duration,
+}
+
+impl Backoff {
+    pub const USUAL: Self = Self { delay_max: Duration::from_secs(5), recovery_time: Duration::from_secs(5) };
+    pub const OF_DOCKER: Self = Self { delay_max: Duration::from_secs(60), recovery_time: Duration::from_secs(10) };
+
+    /// Returns the delay before a restart, given the previous one and how long the program has run.
+    pub fn delay(&self, previous: Duration, uptime: Duration) -> Duration {
+        if uptime > self.recovery_time { RESTART_DELAY } else { (2 * previous).clamp(RESTART_DELAY, self.delay_max) }
+    }
 }

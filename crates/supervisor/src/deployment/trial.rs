@@ -1,5 +1,5 @@
 //! Runs the services without faults, to learn what no file says: where they listen, which of them end by themselves,
-//! whether one reports `setup_complete`, and how often the team's tests can run.
+//! whether one reports `setup_complete`, how often the team's tests can run, and whether its requests work.
 //!
 //! The results become arguments of `servers(..)`, so a saved failure has them.
 
@@ -7,12 +7,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rumormill_core::plan::FileSystemModel;
+use rumormill_core::secrets::mask;
 use rumormill_core::{Duration, Instant};
 use rumormill_sim::{Checks, Settings, Simulation, StopRule};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::Deployment;
+use crate::roles::rehearsal::Rehearsal;
 use crate::roles::tester::Tester;
 use crate::{Seen, Supervised};
 
@@ -35,6 +37,8 @@ pub(crate) struct Trial {
     pub ready_after: Option<u32>,
     /// Whether a program has used an SDK of Antithesis, and so knows that faults are coming.
     pub has_harness: bool,
+    /// Whether the requests of `http_client(..)` have been tried.
+    pub has_rehearsed: bool,
     pub hosts: BTreeMap<String, Usual>,
 }
 
@@ -73,10 +77,23 @@ impl Deployment {
     /// Whether there is more that only [a trial](Deployment::arguments_from_trial) can tell.
     #[must_use]
     pub fn needs_trial(&self) -> bool {
-        let is_untried = |number| self.declared(number).has_tests() && self.usual(number).suite.is_none();
+        match &self.own_tests.trial {
+            None => self.own_tests.guesses_setup || self.own_tests.watches_health || self.has_requests(),
+            Some(trial) => self.has_untried_tests() || self.has_requests() && !trial.has_rehearsed,
+        }
+    }
+
+    fn has_untried_tests(&self) -> bool {
+        (1..).zip(&self.declared).any(|(number, host)| host.has_tests() && self.usual(number).suite.is_none())
+    }
+
+    /// Says what the next trial is for.
+    #[must_use]
+    pub fn purpose_of_trial(&self) -> &'static str {
         match self.own_tests.trial {
-            None => self.own_tests.guesses_setup || self.own_tests.watches_health,
-            Some(_) => (1..=self.declared.len() as u32).any(is_untried),
+            None => "running the services once without faults, to see what they do",
+            Some(_) if self.has_untried_tests() => "running the tests without faults, to see whether they can repeat",
+            Some(_) => "sending the requests without faults, to see whether they work",
         }
     }
 
@@ -89,11 +106,14 @@ impl Deployment {
     /// Runs the next trial, and returns the arguments of `servers(..)` that say what it has shown. A wrong guess about
     /// `setup_complete` would either disturb a set-up, or let a workload finish before the first fault. And runs that
     /// are too short for a workload's last check must not pass.
-    #[must_use]
-    pub fn arguments_from_trial(self: &Arc<Self>) -> Map<String, Value> {
+    ///
+    /// # Errors
+    /// When the requests of `http_client(..)` do not work.
+    pub fn arguments_from_trial(self: &Arc<Self>) -> Result<Map<String, Value>, String> {
         // The tests can wait for the services only once the ports of those are known.
-        if let Some(trial) = &self.own_tests.trial {
-            return Map::from_iter([("trial".into(), json!(self.try_tests(trial.clone())))]);
+        if let Some(trial) = self.own_tests.trial.clone() {
+            let trial = if self.has_untried_tests() { self.try_tests(trial) } else { self.try_requests(trial)? };
+            return Ok(Map::from_iter([("trial".into(), json!(trial))]));
         }
         let (seen, trial) = self.try_services();
         let mut arguments = Map::from_iter([("trial".into(), json!(trial))]);
@@ -103,7 +123,7 @@ impl Deployment {
                 arguments.insert("must_reach".into(), json!(seen.checks));
             }
         }
-        arguments
+        Ok(arguments)
     }
 
     pub(crate) fn usual(&self, number: u32) -> &Usual {
@@ -123,6 +143,7 @@ impl Deployment {
         settings.plan.add_machine_defaults(FileSystemModel::Default, None);
         let Ok(mut config) = self.config(&settings.parameters) else { return };
         config.is_trial = true;
+        config.is_rehearsal = self.own_tests.trial.is_some() && !self.has_untried_tests();
         let checks = Checks::new(self.properties());
         let Ok(mut run) = Simulation::<Supervised>::checked_only(config, settings, &checks) else { return };
         for second in 1..SECONDS_MAX {
@@ -182,5 +203,17 @@ impl Deployment {
             trial.hosts.entry(host.name.clone()).or_default().suite = Some(suite.unwrap_or_default());
         }
         trial
+    }
+
+    fn try_requests(self: &Arc<Self>, trial: Trial) -> Result<Trial, String> {
+        let mut verdict = None;
+        self.run_calmly(|_, _, hosts| {
+            verdict = hosts.iter().find_map(|host| host.role::<Rehearsal>()?.verdict.clone());
+            verdict.is_none() && trial.ready_after.is_some()
+        });
+        match verdict {
+            Some(Err(why)) => Err(format!("the requests do not work even without faults: {}", mask(&why))),
+            _ => Ok(Trial { has_rehearsed: true, ..trial }),
+        }
     }
 }

@@ -17,10 +17,18 @@ use script::Script;
 
 mod script;
 
+/// The model of `http_client(..)`.
+pub(super) const OF_REQUESTS: &str = "set exactly-once";
+
+/// The mean pause of each of its clients. Every request costs real time, and all must fit into one list.
+const REQUESTS_THINK_TIME: Duration = Duration::from_millis(200);
+
 pub(crate) struct Workload {
     /// Our models, each with its name in the user's file. That of a sole one is empty.
     models: Vec<(String, Checker)>,
     own: Option<Own>,
+    /// Whether it is that of `http_client(..)`, which reads only after the faults.
+    pub is_of_requests: bool,
 }
 
 /// What one run has chosen of a user's workload, as in swarm testing (Groce et al., ISSTA 2012).
@@ -50,7 +58,7 @@ struct Contents {
 impl Workload {
     pub fn new(text: &str, folder: &Path, timeout: Duration) -> Result<Self, String> {
         if !text.ends_with(".py") {
-            return Ok(Self { models: vec![(String::new(), text.parse()?)], own: None });
+            return Ok(Self { models: vec![(String::new(), text.parse()?)], own: None, is_of_requests: false });
         }
         let path = folder.join(text);
         if !path.is_file() {
@@ -65,7 +73,7 @@ impl Workload {
         };
         let models = contents.models.iter().map(model).collect::<Result<_, String>>()?;
         let file = (text.into(), path.display().to_string());
-        Ok(Self { models, own: Some(Own { file, script: Arc::new(script.into()), contents }) })
+        Ok(Self { models, own: Some(Own { file, script: Arc::new(script.into()), contents }), is_of_requests: false })
     }
 
     /// Returns the name and the path of the user's file.
@@ -82,17 +90,24 @@ impl Workload {
     }
 
     pub fn final_calls(&self) -> impl Iterator<Item = String> {
-        self.own.iter().flat_map(|own| &own.contents.final_calls).map(Value::to_string)
+        let read = self.is_of_requests.then(|| json!({ "f": "read", "value": null }).to_string());
+        self.own.iter().flat_map(|own| &own.contents.final_calls).map(Value::to_string).chain(read)
     }
 
     /// A mistake in the file is reported with the first call, which draws the mix again.
     pub fn mix(&self, seed: u64) -> Mix {
         let seconds = self.own.as_ref().and_then(|own| lock(&own.script).ask(&json!(["choose_mix", seed])).ok()?);
-        Mix { seed, think_time: seconds.map(Duration::from_secs_f64) }
+        Mix {
+            seed,
+            think_time: seconds.map(Duration::from_secs_f64).or(self.is_of_requests.then_some(REQUESTS_THINK_TIME)),
+        }
     }
 
     /// Returns a call, or the mistake in the user's file.
     pub fn draw(&self, mix: Mix, rng: &mut Rng, id: u64) -> Result<String, String> {
+        if self.is_of_requests {
+            return Ok(ClientCall { id, operation: json!({ "f": "add", "value": id }) }.to_string());
+        }
         let Some(own) = &self.own else { return Ok(self.models[0].1.draw(rng, id)) };
         let operation: Value = lock(&own.script).ask(&json!(["operation", mix.seed, rng.next_u64(), id]))?;
         Ok(match self.models.iter().find(|(name, _)| operation == *name) {

@@ -12,6 +12,7 @@ use rumormill_core::plan::{SiteSet, Strike};
 use rumormill_kernel::driver::{Boot, Clocks, Effects, Input};
 use rumormill_kernel::fs::Record;
 use rumormill_kernel::linux::{Pid, Remains, VolumeUpdate};
+use rumormill_kernel::net::Port;
 
 use super::job::{Job, JobEnd, Purpose};
 use crate::deployment::HostSpec;
@@ -44,9 +45,11 @@ impl Activation {
 pub(crate) enum Question {
     FaultPoint(Arc<str>),
     Site(Site),
+    /// Whether the names of this host fail to resolve. Only a host that asks thus depends on it.
+    Absence(u32),
 }
 
-/// A fault point that fires has the answer [`Strike::Fail`].
+/// A fault point that fires, and a host that is absent, have the answer [`Strike::Fail`].
 pub(crate) type Answer = Option<Strike>;
 
 #[derive(Clone)]
@@ -167,6 +170,8 @@ pub(crate) struct Outcome {
     pub is_listening: bool,
     /// The ports at which other hosts can connect to a container.
     pub ports: Vec<u16>,
+    /// Those of all its sockets, if it shares its network.
+    pub shared_ports: Vec<Port>,
     pub ended_jobs: Vec<(Job, JobEnd)>,
     /// The monotonic time to which its work has moved its clocks.
     pub ended_at: u64,

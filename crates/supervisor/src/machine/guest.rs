@@ -180,6 +180,10 @@ impl Guest for Running<'_> {
         }
     }
 
+    fn is_absent(&mut self, host: u32) -> bool {
+        (self.ask)(&Question::Absence(host)).is_some()
+    }
+
     fn ending(&mut self, exit: Exit) {
         if let Some(watch) = &self.program.watch {
             watch.ending(exit, &self.processes.real(), self.program.last_thread);

@@ -6,6 +6,7 @@ use rumormill_core::behaviour::Behaviour;
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::Ending;
 use rumormill_core::{Context, Rng};
+use rumormill_kernel::linux::INIT;
 
 use super::Supervised;
 use crate::deployment::policy::Fate;
@@ -25,6 +26,7 @@ impl Supervised {
         cx.show_name(self.name(cx.config));
         self.lives = Arc::downgrade(&cx.config.lives);
         self.begin_startup(cx);
+        self.set_has_left(cx.config, self.has_finished(cx.config));
         self.roles = roles::cast(cx.config, self.number);
         if has_sdk(cx) {
             self.declare_checks(cx);
@@ -80,7 +82,7 @@ impl Supervised {
             self.driver.erase(cx, &mut boot);
             remains = Default::default();
         }
-        let mut host = self.spec(cx.config).clone();
+        let mut host = self.spec(cx.config).under(cx.situation().behaviours());
         host.policy.defers_errors = cx.config.deployment.is_plain() && self.is_always_watched(cx) && !host.is_client;
         if let Some(words) = cx.planned_command() {
             host.set_command(self.resolve(cx.config, &words));
@@ -96,12 +98,17 @@ impl Supervised {
     /// Prepares for a start of the host's command.
     pub(super) fn begin_command(&mut self, cx: &mut Context<'_, Self>, start: Start) {
         self.fate = Fate::default();
+        self.set_has_left(cx.config, false);
         self.last_exit = None;
         self.started_at = cx.monotonic();
         self.tell_roles(|role, host| role.on_command_start(host, cx, start));
     }
 
     pub(super) fn next_pid(&self, cx: &Context<'_, Self>) -> u32 {
+        let declared = cx.config.deployment.declared(self.number);
+        if declared.container.is_some() && !declared.init && cx.situation().has(Behaviour::DockerRuntime) {
+            return INIT;
+        }
         let fixed = self.roles.iter().find_map(|role| role.fixed_pid());
         fixed.unwrap_or_else(|| lock(&cx.config.lives).next_pid(self.number, cx.situation().behaviours()))
     }

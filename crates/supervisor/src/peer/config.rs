@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use rumormill_core::Duration;
 use rumormill_core::plan::Hazards;
 
+use super::endpoints::Endpoint;
 use super::inspect::Watch;
 use super::startup::Progress;
 use crate::deployment::workload::Mix;
@@ -27,6 +28,7 @@ pub struct Config {
     pub(super) progress: Mutex<Vec<Progress>>,
     /// The monotonic time up to which each host's first start has come.
     pub(super) first_starts: Mutex<Vec<u64>>,
+    pub(super) endpoints: Mutex<Vec<Endpoint>>,
     pub(crate) volumes: Mutex<crate::roles::container::VolumeLog>,
     pub(crate) tests: Mutex<crate::roles::self_tested::commands::RunningTests>,
     /// Whether each service is ill.
@@ -39,6 +41,8 @@ pub struct Config {
     pub(crate) stay: Duration,
     /// Whether the run is a [trial](crate::deployment::trial).
     pub(crate) is_trial: bool,
+    /// Whether that trial is of the HTTP requests.
+    pub(crate) is_rehearsal: bool,
     /// The host that is being debugged.
     pub(crate) watch: Option<(u32, Arc<Watch>)>,
     last_id: AtomicU64,
@@ -58,11 +62,13 @@ impl Config {
         Self {
             first_starts: Mutex::new(vec![0; hosts.len()]),
             ailing: Mutex::new(vec![false; hosts.len()]),
+            endpoints: Mutex::new(vec![Endpoint::default(); hosts.len()]),
             tester: Mutex::default(),
             watches_health: false,
             has_test_load: true,
             stay: STAY,
             is_trial: false,
+            is_rehearsal: false,
             hazards: deployment.hazards,
             deployment,
             hosts,

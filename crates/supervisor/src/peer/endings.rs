@@ -8,7 +8,7 @@ use rumormill_core::{Context, Duration};
 use super::events::Timer;
 use super::{Config, Supervised};
 use crate::deployment::declared::Ready;
-use crate::deployment::policy::{Fate, restart_delay};
+use crate::deployment::policy::{Backoff, Fate};
 use crate::machine::activation::Breakdown;
 use crate::machine::job::{Job, JobEnd, Purpose};
 
@@ -74,13 +74,17 @@ impl Supervised {
 
     /// Decides what follows the end of the last process.
     fn follow_end(&mut self, cx: &mut Context<'_, Self>) {
+        self.set_has_left(cx.config, true);
         self.ran_for = cx.monotonic() - self.started_at;
         self.has_ended_well |= !self.fate.has_failed;
         self.tell_roles(|role, host| role.on_command_end(host, cx));
         let spec = self.spec(cx.config);
         let may_pass_probe = matches!(spec.ready, Some(Ready::Command(_))) && spec.container.is_none();
         if spec.policy.restarts(self.fate) {
-            self.restart_delay = restart_delay(self.restart_delay, cx.monotonic() - self.started_at);
+            let is_dockers =
+                cx.config.deployment.declared(self.number).from_compose && cx.situation().has(Behaviour::DockerRuntime);
+            let backoff = if is_dockers { Backoff::OF_DOCKER } else { Backoff::USUAL };
+            self.restart_delay = backoff.delay(self.restart_delay, self.ran_for);
             cx.set_timer(self.restart_delay, Timer::Restart);
         } else if self.fate.is_stopping {
             cx.set_timer(Duration::ZERO, Timer::Stopped);

@@ -57,7 +57,7 @@ impl Launch for Supervised {
             final_calls,
             commands: config.deployment.judge_themselves().then(|| tests.commands.clone()),
             awaits_setup: tests.awaits_setup == Some(true),
-            watches_health: config.watches_health,
+            watches_health: config.watches_health || config.deployment.has_requests(),
             is_compose_file: tests.compose_options.is_some(),
         })
     }

@@ -54,7 +54,8 @@ impl Supervised {
             let watched = if is_shared { SiteSet::default() } else { cx.watched_sites() };
             let updates = self.roles.iter().find_map(|role| role.missed_updates(config)).unwrap_or_default();
             let is_in_first_start = self.is_in_first_start(cx);
-            let outcome = self.outcome_of(cx, Activation { clocks, cause, watched, is_shared, updates });
+            let mut outcome = self.outcome_of(cx, Activation { clocks, cause, watched, is_shared, updates });
+            self.route(config, &mut outcome);
             if is_in_first_start {
                 self.extend_first_start(cx, &outcome);
             }
@@ -100,6 +101,7 @@ impl Supervised {
         let answer = |question: &Question| match question {
             Question::FaultPoint(name) => cx.fault_point(name).then_some(Strike::Fail),
             Question::Site(site) => cx.visit_site(site),
+            Question::Absence(host) => cx.config.is_absent(*host).then_some(Strike::Fail),
         };
         let outcome = lock(&cx.config.lives).activate(self.number, activation, &answer);
         outcome.unwrap_or_else(|why| self.refuse(cx.config, why))

@@ -31,6 +31,7 @@ fn name_of(mark: Option<&Mark>) -> String {
 fn place_of(entry: &Entry) -> String {
     match entry {
         Entry::Asks(Question::Site(site)) => format!("the site \"{site}\""),
+        Entry::Asks(Question::Absence(host)) => format!("a query for the name of host {host}"),
         Entry::Asks(Question::FaultPoint(name)) => format!("the fault point {name:?}"),
         Entry::Ends { marks, .. } => format!("rest after {}", name_of(marks.last())),
     }

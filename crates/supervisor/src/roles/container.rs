@@ -13,7 +13,7 @@ use crate::{Config, Supervised, lock};
 /// A run keeps all updates, since a host that restarts needs them.
 const BYTES_MAX: usize = 1 << 30;
 
-/// As under Docker's init, each start of a container has the same process ids. A stale PID file thus names a living process.
+/// The command's id under Docker's init. Each start has the same ids, so a stale PID file names a living process.
 const CONTAINER_PID: u32 = 7;
 
 #[derive(Default)]

@@ -6,6 +6,7 @@ mod formatting;
 mod graph;
 mod plots;
 mod rerun;
+mod search;
 
 use std::fmt::{self, Display};
 
@@ -22,6 +23,7 @@ use crate::{Link, Meter, Metrics, Run, RunFile, State};
 pub use failure::Explanation;
 use formatting::{bytes, count, seconds};
 pub(crate) use rerun::read_embedded;
+pub use search::{SearchPage, SearchRow};
 
 /// A value longer than this many bytes gets its own row in the report.
 const LONG: usize = 40;
@@ -32,11 +34,15 @@ const COLUMNS: usize = 120;
 /// Renders a self-contained HTML report. The recorder writes one when a run ends, so this is for interrupted runs.
 #[must_use]
 pub fn report(run: &Run) -> String {
+    report_with(run, None)
+}
+
+fn report_with(run: &Run, search: Option<&SearchPage>) -> String {
     let (mut scan, mut aggregates) = (Scan::new(run), Aggregates::default());
     while let Some(event) = scan.next() {
         aggregates.add(&event);
     }
-    page(run.file(), &mut aggregates, &scan.notes, Some(run))
+    Page { search, ..page_of(run.file(), &mut aggregates, &scan.notes, Some(run)) }.to_string()
 }
 
 /// The streaming aggregates from which a report is rendered.
@@ -70,11 +76,15 @@ impl Aggregates {
 
 /// Renders the report. `run` provides the events for the violation diagrams.
 pub(crate) fn page(file: &RunFile, aggregates: &mut Aggregates, damage: &[String], run: Option<&Run>) -> String {
+    page_of(file, aggregates, damage, run).to_string()
+}
+
+fn page_of<'a>(file: &'a RunFile, aggregates: &'a mut Aggregates, damage: &[String], run: Option<&Run>) -> Page<'a> {
     let mut summary = aggregates.tally.summary();
     summary.notes.splice(0..0, damage.iter().cloned());
     let metrics = aggregates.meter.metrics(COLUMNS, None);
     let violations = failure::sections(file, run, &aggregates.names);
-    Page { file, summary, metrics, links: aggregates.tally.links(), violations, names: &aggregates.names }.to_string()
+    Page { file, summary, metrics, links: aggregates.tally.links(), violations, names: &aggregates.names, search: None }
 }
 
 struct Page<'a> {
@@ -84,21 +94,23 @@ struct Page<'a> {
     links: Vec<Link>,
     violations: String,
     names: &'a Names,
+    /// The search that has found this run.
+    search: Option<&'a SearchPage>,
 }
 
 impl Display for Page<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let title = if self.file.title.is_empty() { &self.file.experiment } else { &self.file.title };
-        write!(f, "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n")?;
-        writeln!(f, "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">")?;
-        // The Content Security Policy blocks scripts, because the page includes untrusted message text.
-        let policy = "default-src 'none'; style-src 'unsafe-inline'";
-        writeln!(f, "<meta http-equiv=\"Content-Security-Policy\" content=\"{policy}\">")?;
-        let style = concat!(include_str!("style.css"), include_str!("failure.css"), include_str!("witness.css"));
-        writeln!(f, "<title>{}</title>\n<style>\n{style}</style>", xml(&self.file.name))?;
-        writeln!(f, "<h1>{}</h1>\n<p class=\"quiet\">{}</p>", xml(title), xml(&self.file.name))?;
+        if let Some(search) = self.search {
+            search.top(f)?;
+        } else {
+            let title = if self.file.title.is_empty() { &self.file.experiment } else { &self.file.title };
+            head(f, &self.file.name)?;
+            writeln!(f, "<h1>{}</h1>\n<p class=\"quiet\">{}</p>", xml(title), xml(&self.file.name))?;
+        }
         self.verdict(f)?;
-        self.repeat(f)?;
+        if self.search.is_none() {
+            self.repeat(f)?;
+        }
         f.write_str(&self.violations)?;
         self.facts(f)?;
         self.targets(f)?;
@@ -282,6 +294,21 @@ impl Page<'_> {
         rerun::embed(f, self.file)?;
         writeln!(f, "</html>")
     }
+}
+
+fn head(f: &mut fmt::Formatter<'_>, title: &str) -> fmt::Result {
+    write!(f, "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n")?;
+    writeln!(f, "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">")?;
+    // The Content Security Policy blocks scripts, because the page includes untrusted message text.
+    let policy = "default-src 'none'; style-src 'unsafe-inline'";
+    writeln!(f, "<meta http-equiv=\"Content-Security-Policy\" content=\"{policy}\">")?;
+    let style = concat!(
+        include_str!("style.css"),
+        include_str!("failure.css"),
+        include_str!("witness.css"),
+        include_str!("effects.css")
+    );
+    writeln!(f, "<title>{}</title>\n<style>\n{style}</style>", xml(title))
 }
 
 fn sentence(outcome: Outcome) -> &'static str {

@@ -5,7 +5,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rumormill_kernel::fs::{Mount, Owner, Volume};
+use rumormill_kernel::fs::{LowerFile, Mount, Owner, Volume};
 use serde::Deserialize;
 
 use super::Container;
@@ -15,18 +15,68 @@ use crate::deployment::root::{Item, Tree, below, steps_to};
 /// Where the lower layer has the first contents of the volumes. It has no such directory, so no program gets there.
 const VOLUMES: &str = "/.volumes";
 
+/// What a mount's `device` can be.
+const DEVICES: [&str; 8] =
+    ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/shm", "/dev/stdout", "/dev/stderr"];
+
 /// An entry of a host's `mounts`. With nothing but a target, it is a volume without a name.
-#[derive(Default, Deserialize)]
+#[derive(Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct DeclaredMount {
-    target: String,
-    volume: Option<String>,
-    source: Option<String>,
-    text: Option<String>,
+    pub target: String,
+    pub volume: Option<String>,
+    /// The part of that volume which appears at the target.
+    pub subpath: Option<String>,
+    pub source: Option<String>,
+    pub text: Option<String>,
+    pub device: Option<String>,
     #[serde(default)]
-    tmpfs: bool,
+    pub tmpfs: bool,
     #[serde(default)]
-    read_only: bool,
+    pub read_only: bool,
+    #[serde(skip)]
+    pub origin: Origin,
+}
+
+/// What asks for a mount.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Origin {
+    #[default]
+    Host,
+    Image,
+    OtherHost,
+}
+
+impl DeclaredMount {
+    /// Returns how many kinds of contents it names.
+    pub fn kinds(&self) -> usize {
+        [&self.volume, &self.source, &self.text, &self.device].into_iter().flatten().count() + usize::from(self.tmpfs)
+    }
+
+    /// Returns what it lacks to be valid.
+    fn need(&self) -> Option<String> {
+        let leaves = |path: &String| self.volume.is_none() || path.split('/').any(|name| name == "..");
+        if !self.target.starts_with('/') || self.kinds() > 1 {
+            Some("an absolute target, and at most one of volume, source, text, device and tmpfs".into())
+        } else if self.subpath.as_ref().is_some_and(leaves) {
+            Some("a named volume, and a subpath within that".into())
+        } else if self.device.as_deref().is_some_and(|device| !DEVICES.contains(&device)) {
+            Some(format!("one of the devices {}", DEVICES.join(", ")))
+        } else {
+            None
+        }
+    }
+
+    /// Returns its `subpath` with a slash before each name.
+    fn part(&self) -> Vec<u8> {
+        let names = self.subpath.iter().flat_map(|path| path.split('/')).filter(|name| !["", "."].contains(name));
+        names.flat_map(|name| ["/", name]).collect::<String>().into()
+    }
+}
+
+/// Whether a mount at this path would hide files of the simulated kernel.
+pub(super) fn is_of_kernel(path: &[u8]) -> bool {
+    matches!(path, b"" | b"/") || ["/dev", "/proc", "/sys"].iter().any(|own| below(own.as_bytes(), path).is_some())
 }
 
 /// What several mounts can have in common.
@@ -52,6 +102,8 @@ type Containers<'a> = [(&'a Declared, Container)];
 /// Gives a host the tmpfs of `/dev/shm`, which the kernel has as a link to `/run/shm`.
 pub(super) fn add_shared_memory(host: &mut Declared) {
     const PATH: &str = "/run/shm";
+    // The kernel has these already, and its `/dev/random` never blocks.
+    host.mounts.retain(|mount| mount.device.is_none() || !DEVICES.contains(&&*mount.target));
     for mount in host.mounts.iter_mut().filter(|mount| below(b"/dev/shm", mount.target.as_bytes()).is_some()) {
         mount.target = mount.target.replacen("/dev/shm", PATH, 1);
     }
@@ -66,21 +118,17 @@ fn canonical(path: &Path) -> PathBuf {
     path.canonicalize().ok().or_else(of_parent).unwrap_or(path.into())
 }
 
-fn uses_of<'a>(containers: &Containers<'a>, folder: &Path) -> Result<Vec<Use<'a>>, String> {
+fn uses_of<'a>(containers: &Containers<'a>, folder: &Path, is_former: bool) -> Result<Vec<Use<'a>>, String> {
     let real = |mount: &DeclaredMount| mount.source.as_ref().map(|source| canonical(&folder.join(source)));
     let sources: Vec<PathBuf> = containers.iter().flat_map(|(host, _)| &host.mounts).filter_map(real).collect();
     let mut uses = Vec::new();
     for (container, (host, _)) in containers.iter().enumerate() {
-        for declared in &host.mounts {
-            let DeclaredMount { target, volume, source, text, tmpfs, .. } = declared;
-            if !target.starts_with('/')
-                || [volume, source, text].into_iter().flatten().count() + usize::from(*tmpfs) > 1
-            {
-                let rule = "an absolute target, and at most one of volume, source, text and tmpfs";
-                return Err(format!("{}: the mount at {target:?} needs {rule}", host.name));
+        for declared in host.mounts.iter().filter(|mount| !is_former || mount.origin == Origin::Host) {
+            if let Some(need) = declared.need() {
+                return Err(format!("{}: the mount at {:?} needs {need}", host.name, declared.target));
             }
-            let (device, part) = match (volume, real(declared)) {
-                (Some(name), _) => (Device::Named(name.clone()), Vec::new()),
+            let (device, part) = match (&declared.volume, real(declared)) {
+                (Some(name), _) => (Device::Named(name.clone()), declared.part()),
                 (_, Some(path)) => {
                     let top = sources.iter().filter(|source| path.starts_with(source)).min().unwrap_or(&path);
                     (Device::Real(top.clone()), path.as_os_str().as_bytes()[top.as_os_str().len()..].into())
@@ -93,15 +141,14 @@ fn uses_of<'a>(containers: &Containers<'a>, folder: &Path) -> Result<Vec<Use<'a>
     Ok(uses)
 }
 
-/// Returns what a device starts with. The first of its uses mounts all of it.
+/// Returns what a device starts with. The first of its uses mounts the most of it.
 fn contents_of(uses: &[&Use<'_>], containers: &mut Containers<'_>, folder: &Path) -> Result<Tree, String> {
     let Use { container, declared, device, .. } = uses[0];
     if let (Device::Real(top), Some(name)) = (device, &declared.source) {
-        let mut tree = containers[*container].1.copy(name, top, folder)?;
-        for (step, user) in uses.iter().flat_map(|mount| steps_to(&mount.part).map(|step| (step, mount.container))) {
-            tree.entry(step.into()).or_insert_with(|| Item::directory(0o777, containers[user].1.process.user));
-        }
-        return Ok(tree);
+        return containers[*container].1.copy(name, top, folder);
+    } else if let Some(device) = &declared.device {
+        let file = LowerFile::SymbolicLink(device.clone().into());
+        return Ok(Item { file, owner: Owner::ROOT, contents: None }.alone());
     } else if let Some(text) = &declared.text {
         return Ok(Item::of_bytes(text.as_bytes(), 0o444, Owner::ROOT).alone());
     } else if declared.tmpfs {
@@ -112,25 +159,31 @@ fn contents_of(uses: &[&Use<'_>], containers: &mut Containers<'_>, folder: &Path
     for it in uses {
         let root = &containers[it.container].1.root;
         let of_image = root.tree_at(&root.resolve(it.declared.target.as_bytes())?);
-        if tree.len() == 1 && !of_image.is_empty() {
-            tree = of_image;
+        let is_empty = tree.keys().all(|path| below(&it.part, path).is_none_or(<[u8]>::is_empty));
+        let is_file = tree.get(&it.part).is_some_and(|item| item.contents.is_some());
+        if is_empty && !is_file {
+            tree.extend(of_image.into_iter().map(|(path, item)| ([&it.part[..], &path].concat(), item)));
         }
     }
     Ok(tree)
 }
 
-pub(super) fn add_all(containers: &mut Containers<'_>, folder: &Path) -> Result<(), String> {
-    let uses = uses_of(containers, folder)?;
+/// `is_former` leaves out what [former](Container::former) containers lack.
+pub(super) fn add_all(containers: &mut Containers<'_>, folder: &Path, is_former: bool) -> Result<(), String> {
+    let uses = uses_of(containers, folder, is_former)?;
     let mut devices: BTreeMap<&Device, Vec<&Use<'_>>> = BTreeMap::new();
     uses.iter().for_each(|mount| devices.entry(&mount.device).or_default().push(mount));
     let mut devices = Vec::from_iter(devices.into_values());
-    // The numbers must not depend on where the project lies.
-    devices.sort_by_key(|uses| (uses[0].container, &uses[0].declared.target));
+    // The numbers must not depend on where the project lies, or on `is_former`.
+    devices.sort_by_key(|uses| (uses[0].declared.origin, uses[0].container, &uses[0].declared.target));
 
     let mut mounts = Vec::new();
     for (number, mut uses) in (0..).zip(devices) {
-        uses.sort_by_key(|mount| (mount.part.len(), mount.declared.read_only));
-        let tree = contents_of(&uses, containers, folder)?;
+        uses.sort_by_key(|mount| (mount.part.len(), mount.declared.origin, mount.declared.read_only));
+        let mut tree = contents_of(&uses, containers, folder)?;
+        for (step, user) in uses.iter().flat_map(|mount| steps_to(&mount.part).map(|step| (step, mount.container))) {
+            tree.entry(step.into()).or_insert_with(|| Item::directory(0o777, containers[user].1.process.user));
+        }
         let is_shared = uses.len() > 1 && uses.iter().any(|mount| !mount.declared.read_only);
         let hidden = format!("{VOLUMES}/{number}").into_bytes();
         let files = tree.iter().map(|(path, item)| ([&hidden[..], path].concat(), item.file.clone(), item.owner));
@@ -153,7 +206,7 @@ pub(super) fn add_all(containers: &mut Containers<'_>, folder: &Path) -> Result<
         let wrong = |why: &str| format!("{}: the mount at {} {why}", host.name, it.declared.target);
         let path =
             container.root.resolve(it.declared.target.as_bytes()).map_err(|why| wrong(&format!("fails: {why}")))?;
-        if path.is_empty() || ["/dev", "/proc", "/sys"].iter().any(|own| below(own.as_bytes(), &path).is_some()) {
+        if is_of_kernel(&path) {
             return Err(wrong("would hide files of the simulated kernel; choose another target"));
         }
         container.root.add(&path, tree, Owner::ROOT).map_err(|why| wrong(&format!("fails: {why}")))?;

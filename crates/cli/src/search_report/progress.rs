@@ -1,0 +1,56 @@
+//! Shows how far a local search is: the rows of its table, its seeds, and the shrinking of a failure.
+
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
+
+use rumormill_run::Step;
+
+use super::show_shrinking;
+use crate::bar::{Bar, note_above};
+use crate::output;
+
+pub(crate) struct SearchBar {
+    bar: Bar,
+    seeds: u64,
+    time_budget: Option<Duration>,
+    rows_tried: AtomicU64,
+    seeds_tried: AtomicU64,
+}
+
+impl SearchBar {
+    pub(crate) fn new(seeds: u64, time_budget: Option<Duration>) -> Self {
+        Self { bar: Bar::new(), seeds, time_budget, rows_tried: AtomicU64::new(0), seeds_tried: AtomicU64::new(0) }
+    }
+
+    pub(crate) fn show(&self, step: Step) {
+        match step {
+            Step::Tabled { rows } => {
+                let tried = self.rows_tried.fetch_add(1, Relaxed) + 1;
+                self.bar.set(tried, rows as u64, || format!("one fault at a time: {tried} of {rows} rows"));
+            }
+            Step::Tried { .. } => self.count_seed(),
+            _ => show_shrinking(&self.bar, step),
+        }
+    }
+
+    fn count_seed(&self) {
+        let tried = self.seeds_tried.fetch_add(1, Relaxed) + 1;
+        let rows = self.rows_tried.load(Relaxed);
+        // Only a seed shows that the search goes on after its table.
+        if tried == 1 && rows > 0 && self.seeds > 1 {
+            note_above("the table is done, and random faults follow; Ctrl-C ends them and shows the result");
+        }
+        let words = || match rows {
+            0 => format!("{} seeds tried, {:.1} a second", output::count(tried), self.bar.rate(tried)),
+            _ => format!("random faults: {} tried", output::plural(tried, "seed")),
+        };
+        match self.time_budget {
+            Some(budget) => self.bar.set_by_time(budget, words),
+            None => self.bar.set(tried, self.seeds, words),
+        }
+    }
+
+    pub(crate) fn clear(&self) {
+        self.bar.clear();
+    }
+}

@@ -1,0 +1,103 @@
+//! Where a variable's value comes from: the environment, or else the env files of the project that names it.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use crate::env_file::{self, Variables};
+use crate::error::Result;
+use crate::files;
+use crate::interpolation::Lookup;
+use crate::notes::Notes;
+use crate::paths::Paths;
+use crate::secrets::{BETWEEN_FILES, Concealer};
+
+pub(crate) const DOT_ENV: &str = ".env";
+pub(crate) const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
+
+/// Every shell has these, so a command need not repeat them.
+const OF_LOGIN: [&str; 7] = ["HOME", "LANG", "LOGNAME", "PATH", "PWD", "SHELL", "USER"];
+
+/// The variables of a project's env files. Those of a project that includes it win.
+#[derive(Default)]
+pub(crate) struct Defaults {
+    outer: Option<Rc<Defaults>>,
+    /// The paths of the files, as a secret's reference has them.
+    files: String,
+    values: Variables,
+}
+
+impl Defaults {
+    /// Returns the outermost that has the variable.
+    fn with(&self, name: &str) -> Option<&Self> {
+        let outer = self.outer.as_ref().and_then(|outer| outer.with(name));
+        outer.or(self.values.contains_key(name).then_some(self))
+    }
+}
+
+/// The environment of this process, with what the files have asked of it.
+pub(crate) struct Shell<'a> {
+    lookup: Lookup<'a>,
+    pub concealer: Concealer,
+    pub project_name: Option<String>,
+    used: RefCell<BTreeSet<String>>,
+}
+
+impl<'a> Shell<'a> {
+    pub(crate) fn new(lookup: Lookup<'a>, concealer: Concealer) -> Self {
+        Self { lookup, concealer, project_name: None, used: RefCell::default() }
+    }
+
+    /// Reads env files, of which later ones win.
+    pub(crate) fn defaults(
+        &self,
+        outer: Option<&Rc<Defaults>>,
+        env_files: &[PathBuf],
+        paths: &Paths,
+        notes: &Notes,
+    ) -> Result<Rc<Defaults>> {
+        let none = Rc::default();
+        let known = |name: &str| self.find(outer.unwrap_or(&none), name).map(|(value, _)| value);
+        let mut values = Variables::new();
+        for path in env_files {
+            let (text, name) = (files::read(path)?, paths.short_name(path));
+            env_file::parse(&text, &name, &known, &mut values, notes).map_err(|error| error.in_file(path))?;
+        }
+        let files = Vec::from_iter(env_files.iter().map(|path| paths.relative(path))).join(BETWEEN_FILES);
+        Ok(Rc::new(Defaults { outer: outer.cloned(), files, values }))
+    }
+
+    /// Returns a value, and the env files that have given it.
+    fn find<'d>(&self, defaults: &'d Defaults, name: &str) -> Option<(String, Option<&'d Defaults>)> {
+        if let Some(value) = (self.lookup)(name) {
+            self.used.borrow_mut().insert(name.into());
+            return Some((value, None));
+        }
+        let owner = defaults.with(name)?;
+        Some((owner.values.get(name)?.clone(), Some(owner)))
+    }
+
+    /// Returns a value, or a reference in place of a credential.
+    pub(crate) fn value(&self, defaults: &Defaults, name: &str) -> Option<String> {
+        if name == PROJECT_NAME && self.project_name.is_some() {
+            return self.project_name.clone();
+        }
+        let (value, owner) = self.find(defaults, name)?;
+        let others = &owner.unwrap_or(defaults).values;
+        Some(self.concealer.screen(name, value, owner.map(|owner| &*owner.files), others))
+    }
+
+    /// Returns a reference in any case.
+    pub(crate) fn secret(&self, defaults: &Defaults, name: &str) -> Option<String> {
+        let (value, owner) = self.find(defaults, name)?;
+        Some(self.concealer.hide(name, value, owner.map(|owner| &*owner.files)))
+    }
+
+    /// Returns the variables that a command must set to read the files in the same way, apart from credentials.
+    pub(crate) fn used(&self) -> Vec<String> {
+        let is_plain =
+            |name: &&String| !OF_LOGIN.contains(&name.as_str()) && !self.concealer.conceals(name, self.lookup);
+        self.used.borrow().iter().filter(is_plain).cloned().collect()
+    }
+}
