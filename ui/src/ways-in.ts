@@ -8,7 +8,7 @@ export interface WayIn {
 
 export const WAYS_IN: readonly WayIn[] = [
   { subject: "a server", command: "rumormill new my-db --server" },
-  { subject: "a Compose file", command: "rumormill explore compose.yaml --crashes" },
+  { subject: "a Compose file", command: "rumormill explore compose.yaml" },
   { subject: "a tokio service", command: "rumormill new register --tokio" },
   { subject: "an asyncio service", command: "rumormill explore service.py --isolate" },
   { subject: "a protocol in Rust", command: "rumormill new gossip" },

@@ -68,9 +68,36 @@ export interface Exploration {
   found: ShrunkFailure | null;
   /** What the search covered. Present once all seeds have run. */
   summary?: Coverage | null;
+  /** For a Compose file: how many rows of its table have run, and how many there are. */
+  rows?: [done: number, all: number];
+  /** Present once the search of a Compose file has ended. */
+  table?: FaultTable | null;
+  /** What its pass rests on, in sentences. */
+  basis?: string[];
   error?: string | null;
   values?: Record<string, Value>;
   time_limit_s?: number | null;
+}
+
+/** What each fault does to each service. */
+export interface FaultTable {
+  seed: number;
+  services: string[];
+  /** The host of each service. */
+  peers: (number | null)[];
+  rows: FaultRow[];
+  untried: string[];
+  legend: string[];
+}
+
+export interface FaultRow {
+  /** As the parameter `fault`, this text repeats the run. */
+  fault: string;
+  cells: {
+    effect: "unaffected" | "recovers" | "restarts" | "never_recovers" | "unknown";
+    text: string;
+  }[];
+  failure: string | null;
 }
 
 /** Progress of shrinking a failing run. Each pair is [original count, current count]. */
@@ -97,6 +124,8 @@ export interface Coverage {
 
 /** The smallest failing run that was found. */
 export interface ShrunkFailure {
+  /** If it was found in the table, the fault of its row. */
+  row?: string | null;
   seed: number;
   experiment: string;
   file: string;

@@ -6,7 +6,7 @@ export interface OutputLine {
   t: number;
   /** The host, or 0 for the run as a whole. */
   peer: number;
-  kind: "output" | "fault" | "violation";
+  kind: "output" | "fault" | "violation" | "health";
   text: string;
 }
 

@@ -4,7 +4,15 @@ import { request } from "./client";
 import type { HostState, OutputPage } from "./hosts";
 import type { LogLine, Run } from "./types";
 
-export type MarkKind = "fault" | "crash" | "restart" | "target" | "note" | "violated" | "done";
+export type MarkKind =
+  | "fault"
+  | "crash"
+  | "restart"
+  | "target"
+  | "note"
+  | "violated"
+  | "done"
+  | "health";
 
 /** A notable event on the timeline. */
 export interface Mark {

@@ -26,6 +26,8 @@ export interface Experiment {
   topic?: string;
   /** Whether the experiment is part of the binary, and not a file. */
   embedded?: boolean;
+  /** Whether it is a Compose file, whose search begins with a table of faults. */
+  compose?: boolean;
   protocol: string;
   modes: Mode[];
   parameters: Param[];

@@ -9,12 +9,14 @@ import {
   type ShrunkFailure,
 } from "../api/analysis";
 import { LabError, lab } from "../api/client";
+import { showError } from "../frame/toast";
 import { experiments, loadExperiments } from "../state/gallery";
 import { usePolled } from "../state/polled";
 import { format, go, runRoute } from "../state/route";
 import { adopt } from "../state/run-form";
 import { exact, outOf, percent, plural } from "../text/format";
 import { propertyLabel } from "../text/property-label";
+import { FaultTableView } from "./fault-table";
 import { Mark, OutcomeGrid, outcomeLabel, tally } from "./outcome-grid";
 import "../metrics/metrics.css";
 import "./explore.css";
@@ -28,6 +30,18 @@ let jobToOpen: string | null = null;
 export async function exploreAndOpen(order: Parameters<typeof analysis.explore>[0]): Promise<void> {
   jobToOpen = await analysis.explore(order);
   go({ at: "explore", job: jobToOpen });
+}
+
+/** Starts one run of an exploration again, and returns its id. */
+function rerun(
+  of: Exploration,
+  seed: number,
+  changes: Exploration["values"] = {},
+): Promise<string> {
+  const { experiment, time_limit_s } = of;
+  const values = { ...of.values, ...changes };
+  const order = { experiment, values, as: "sim" as const, seed, speed: "max", record: true };
+  return lab.start({ ...order, ...(time_limit_s ? { time_limit_s } : {}) });
 }
 
 export function ExploreView({ job }: { job: string }) {
@@ -57,16 +71,17 @@ export function ExploreView({ job }: { job: string }) {
       setRefused(why instanceof LabError ? why.sentence : String(why));
     }
   };
-  const runSeed = (seed: number) =>
-    attempt(async () => {
-      const { experiment, values, time_limit_s } = value;
-      const order = { experiment, values: values ?? {}, as: "sim" as const, seed, speed: "max" };
-      go(
-        runRoute(
-          await lab.start({ ...order, record: true, ...(time_limit_s ? { time_limit_s } : {}) }),
-        ),
-      );
-    });
+  const runSeed = (seed: number) => attempt(async () => go(runRoute(await rerun(value, seed))));
+  const replayRow = async (fault: string, peer: number | null) => {
+    try {
+      go(runRoute(await rerun(value, value.seeds[0], { fault }), { view: "hosts", peer }));
+    } catch (why) {
+      // The notice at the top may be far above the row.
+      showError(why instanceof LabError ? why.sentence : String(why));
+    }
+  };
+  const hasTable = (value.rows?.[1] ?? 0) > 0;
+  const showsSeeds = !hasTable || value.done > 0;
   return (
     <div
       class={isInconclusive(value) ? "page-view inconclusive" : "page-view"}
@@ -75,10 +90,12 @@ export function ExploreView({ job }: { job: string }) {
       data-done={value.done}
     >
       <h1>
-        {value.experiment}: seeds {exact(value.seeds[0])} to {exact(value.seeds[1])}
+        {value.experiment}: {hasTable && "each fault, then "}seeds {exact(value.seeds[0])} to{" "}
+        {exact(value.seeds[1])}
       </h1>
       <p class="quiet" data-testid="explore-parameters">
         {Object.entries(value.values ?? {})
+          .filter(([, given]) => given !== "")
           .map(([name, given]) => `${name} = ${given}`)
           .concat(value.time_limit_s ? `time limit = ${value.time_limit_s} s` : [])
           .join(" · ")}
@@ -89,39 +106,51 @@ export function ExploreView({ job }: { job: string }) {
           {refused ?? error ?? value.error}
         </p>
       )}
-      <OutcomeGrid
-        outcomes={value.outcomes}
-        first={value.seeds[0]}
-        found={value.found?.seed ?? value.failing[0] ?? null}
-        pick={(seed) => void runSeed(seed)}
-      />
-      <OutcomeLegend of={value} />
-      <Verdict of={value} />
+      {showsSeeds && (
+        <>
+          <OutcomeGrid
+            outcomes={value.outcomes}
+            first={value.seeds[0]}
+            found={value.found?.seed ?? value.failing[0] ?? null}
+            pick={(seed) => void runSeed(seed)}
+          />
+          <OutcomeLegend of={value} />
+          <Verdict of={value} />
+        </>
+      )}
+      {hasTable && !value.table && value.state === "running" && (
+        <p class="quiet">The table of faults appears when the search ends, or when you stop it.</p>
+      )}
+      {value.basis?.map((sentence) => (
+        <p key={sentence}>{sentence}</p>
+      ))}
+      {value.table && <FaultTableView of={value.table} replay={replayRow} />}
       {value.shrink && <Shrunk of={value.shrink} found={value.found} />}
       {value.found && <ShrunkSummary of={value.found} />}
-      {value.summary && <CoverageSummary of={value.summary} />}
+      {value.summary && showsSeeds && <CoverageSummary of={value.summary} />}
     </div>
   );
 }
 
 function Progress({ of, stop }: { of: Exploration; stop: () => void }) {
-  const many = of.seeds[1] - of.seeds[0] + 1;
-  const ending = of.state === "stopped" && of.done < many ? "Stopped." : "Finished.";
-  const share = many > 0 ? of.done / many : 1;
+  const rows = of.done === 0 && of.rows?.[1] ? of.rows : null;
+  const [done, many] = rows ?? [of.done, of.seeds[1] - of.seeds[0] + 1];
+  const ending = of.state === "stopped" && done < many ? "Stopped." : "Finished.";
+  const share = many > 0 ? done / many : 1;
   return (
     <div class="job-progress">
       <div
         class="bar"
         role="progressbar"
-        aria-label="Seeds finished"
+        aria-label={rows ? "Rows finished" : "Seeds finished"}
         aria-valuemin={0}
         aria-valuemax={many}
-        aria-valuenow={of.done}
+        aria-valuenow={done}
       >
         <i class="job-bar" style={{ width: `${share * 100}%` }} />
       </div>
       <span class="number">
-        {outOf(of.done, many, "seed")}, {percent(share)}
+        {outOf(done, many, rows ? "row" : "seed")}, {percent(share)}
       </span>
       {of.state === "running" ? (
         <button type="button" class="plain" data-testid="explore-stop" onClick={stop}>
@@ -155,6 +184,8 @@ function Verdict({ of }: { of: Exploration }) {
   const [first] = of.failing;
   // The notice above says why this search is no pass.
   if (isInconclusive(of)) return null;
+  // A branch from a passing seed can fail too.
+  if (first === undefined && of.shrink) return null;
   if (first === undefined)
     return (
       <p>{of.state === "running" ? "No failures so far." : "No failures in the seeds that ran."}</p>
@@ -230,7 +261,7 @@ function ShrunkSummary({ of }: { of: ShrunkFailure }) {
   useEffect(() => void loadExperiments(), [of.experiment]);
   return (
     <section data-testid="found" data-run={of.run ?? ""} data-event={of.event ?? ""}>
-      <h2>Smallest failing case</h2>
+      <h2>Smallest failing case{of.row && `, from the row “${of.row}”`}</h2>
       <p class="found-text">{of.text}</p>
       <p>
         Saved as the experiment{" "}

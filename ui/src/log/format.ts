@@ -1,7 +1,7 @@
 // Formats events for the log.
 
 import type { LogLine } from "../api/types";
-import { withHostNames } from "../model/hosts";
+import { isHealthNote, withHostNames } from "../model/hosts";
 import type { RunModel } from "../model/run";
 import { bytes, exact, startsWithName } from "../text/format";
 import { propertyLabel } from "../text/property-label";
@@ -35,6 +35,7 @@ export function describeIn(model: RunModel, line: LogLine): string {
 
 /** Returns the part of a log line after its time, peer and kind. */
 export function describe(line: LogLine, label: (peer: number) => string = String): string {
+  if (isHealthNote(line)) return line.text;
   const other = line.other ? label(line.other) : "";
   const size = line.bytes > 0 ? bytes(line.bytes) : "";
   // Omit text that only repeats the name.

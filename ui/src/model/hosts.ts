@@ -21,6 +21,11 @@ export function hasHosts(model: RunModel): boolean {
   return found;
 }
 
+/** Returns whether a note is about a service's health or tests. Its text is a sentence that names the service. */
+export function isHealthNote({ kind, name }: { kind: string; name: string }): boolean {
+  return kind === "note" && (name === "health" || name === "tests");
+}
+
 /** Returns a host's name, or for any other peer a text such as "peer 3". */
 export function peerName(model: RunModel, peer: number, noun = "peer"): string {
   const label = model.peers.label(peer);

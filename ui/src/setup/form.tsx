@@ -15,11 +15,13 @@ import {
   speed,
   start,
   starting,
+  values,
 } from "../state/run-form";
 import { errorSentence } from "../text/sentences";
 import { Field } from "./field";
 import { JobButtons } from "./jobs";
 import { SPEEDS } from "./speeds";
+import { TryFaults } from "./try-faults";
 
 /** The speed option with which the lab picks a speed that makes the run last 10 to 25 seconds. */
 const AUTO = ["auto", "automatic"] as const;
@@ -47,6 +49,7 @@ export function Form() {
       <div class="form-run">
         <HowToRun of={of} />
         <RunButton />
+        {of.compose && <TryFaults of={of} values={values.value} look="act" />}
         {mode.value === "sim" && <JobButtons />}
       </div>
     </form>

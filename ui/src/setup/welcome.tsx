@@ -1,10 +1,14 @@
 // The top of the landing page: an introduction, a demo bug search, and the ways in.
 
 import { Fragment } from "preact";
+import type { Experiment } from "../api/types";
+import { experiments } from "../state/gallery";
 import { WAYS_IN } from "../ways-in";
 import { BUG, canFindBug, findBug, isStarting } from "./find-bug";
+import { TryFaults } from "./try-faults";
 
 export function Welcome() {
+  const composeFiles = experiments.value?.filter((of) => of.compose) ?? [];
   return (
     <div class="welcome" data-testid="welcome">
       <section>
@@ -13,7 +17,10 @@ export function Welcome() {
           Rumormill runs your servers or your protocol under simulated crashes, partitions and
           message loss. It shrinks the run that fails, and shows the cause step by step.
         </p>
-        {canFindBug.value && <FindBug />}
+        {composeFiles.map((of) => (
+          <ComposeFile key={of.name} of={of} />
+        ))}
+        {canFindBug.value && <FindBug look={composeFiles.length > 0 ? "act" : "primary"} />}
       </section>
       <section>
         <h2>Test your own system</h2>
@@ -30,7 +37,18 @@ export function Welcome() {
   );
 }
 
-function FindBug() {
+function ComposeFile({ of }: { of: Experiment }) {
+  return (
+    <p class="welcome-action">
+      <span class="quiet">
+        See what each fault does to the services of <span class="code">{of.title}</span>.
+      </span>
+      <TryFaults of={of} look="primary" />
+    </p>
+  );
+}
+
+function FindBug({ look }: { look: "primary" | "act" }) {
   return (
     <p class="welcome-action">
       <span class="quiet">
@@ -38,7 +56,7 @@ function FindBug() {
       </span>
       <button
         type="button"
-        class="primary"
+        class={look}
         data-testid="find-a-bug"
         disabled={isStarting.value}
         onClick={() => void findBug()}

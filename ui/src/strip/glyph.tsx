@@ -8,6 +8,7 @@ const PATHS: Record<MarkKind, string> = {
   restart: "M3 1.5V10.5L10.5 6Z",
   target: "M6 .8 11.2 6 6 11.2 .8 6Z",
   done: "M1.5 6.5 4.8 9.8 10.5 2.5",
+  health: "M.5 6.5H3L4.8 1.5 7.2 10.5 9 6.5H11.5",
   note: "M2.5 2.5H9.5V9.5H2.5Z",
   violated: "M4 .8H8L11.2 4V8L8 11.2H4L.8 8V4ZM6 3V6.6M6 8.2V9.2",
 };

@@ -1,7 +1,7 @@
 // Groups, positions and describes the markers on the timeline.
 
 import type { Mark, MarkKind } from "../api/recording";
-import { withHostNames } from "../model/hosts";
+import { isHealthNote, withHostNames } from "../model/hosts";
 import type { RunModel } from "../model/run";
 import { plural, quoted } from "../text/format";
 import { describeViolation } from "../text/sentences";
@@ -12,6 +12,7 @@ export const MARK_KINDS: readonly MarkKind[] = [
   "fault",
   "crash",
   "restart",
+  "health",
   "target",
   "done",
   "note",
@@ -23,6 +24,7 @@ const MARK_LABELS: Record<MarkKind, [one: string, many: string]> = {
   fault: ["fault", "faults"],
   crash: ["crash", "crashes"],
   restart: ["restart", "restarts"],
+  health: ["change in health", "changes in health"],
   target: ["target met", "targets met"],
   done: ["peer done", "peers done"],
   note: ["note", "notes"],
@@ -59,13 +61,14 @@ export function groupMarks(
   const latest = new Map<MarkKind, MarkGroup>();
   for (const mark of [...marks].sort((a, b) => a.t - b.t)) {
     const position = Math.min(1, Math.max(0, mark.t / end));
-    const before = latest.get(mark.kind);
+    const kind = isHealthNote(mark) ? "health" : mark.kind;
+    const before = latest.get(kind);
     if (before && (position - before.position) * wide < apart) {
       before.marks.push(mark);
       continue;
     }
-    const group = { kind: mark.kind, position, aside: 0, marks: [mark] };
-    latest.set(mark.kind, group);
+    const group = { kind, position, aside: 0, marks: [mark] };
+    latest.set(kind, group);
     groups.push(group);
   }
   return beside(groups, wide);
@@ -109,6 +112,7 @@ export function markSentence(mark: Mark, model: RunModel | null = null): string 
     case "violated":
       return `${describeViolation(mark.name)}${who ? ` at ${who}` : ""}${mark.text ? `: ${withHostNames(model, mark.text)}` : ""}`;
     default:
+      if (isHealthNote(mark)) return what;
       if (mark.name === "request") return withHostNames(model, what);
       return [who, what].filter(Boolean).join(": ") || "a note";
   }

@@ -10,8 +10,8 @@ use rumormill_sim::testing::Summary;
 use serde_json::{Value, json};
 
 use super::Job;
-use rumormill_experiment::Values;
-use rumormill_run::{Effort, Failure, Order, Search, Size, Step, Workbench};
+use rumormill_experiment::{Experiment, Values};
+use rumormill_run::{Effort, Failure, Order, Search, Size, Step, Table, Workbench, legend};
 
 pub(crate) const SEEDS_MAX: u64 = 10_000;
 
@@ -25,6 +25,7 @@ pub(crate) struct ExploreJob {
     status: Mutex<ExploreStatus>,
 }
 
+#[derive(Default)]
 struct ExploreStatus {
     outcomes: Vec<u8>,
     done: u64,
@@ -32,6 +33,10 @@ struct ExploreStatus {
     found: Option<Value>,
     /// The checked properties and the coverage, once all seeds have run.
     summary: Option<Summary>,
+    /// For a Compose file: the rows of its table that have run, and all of them.
+    rows: (usize, usize),
+    table: Option<Value>,
+    basis: Vec<String>,
 }
 
 struct Shrink {
@@ -50,8 +55,7 @@ impl ExploreJob {
     /// Prepares to explore the inclusive range `seeds`, which must contain at most [`SEEDS_MAX`] seeds.
     pub(crate) fn new(values: Values, time_limit_s: Option<f64>, seeds: (u64, u64)) -> Self {
         let count = usize::try_from((seeds.1 - seeds.0).saturating_add(1).min(SEEDS_MAX)).unwrap_or(0);
-        let status =
-            ExploreStatus { outcomes: vec![NOT_YET; count], done: 0, shrink: None, found: None, summary: None };
+        let status = ExploreStatus { outcomes: vec![NOT_YET; count], ..ExploreStatus::default() };
         Self { values, time_limit_s, seeds, status: Mutex::new(status) }
     }
 
@@ -67,9 +71,14 @@ impl ExploreJob {
     /// Fails if the exploration cannot run, is inconclusive or detects nondeterminism.
     pub(crate) fn run(&self, job: &Job, workbench: &Workbench, order: &Order, dirs: &OutputDirs) -> Result<(), String> {
         let seeds = self.seeds.0..=self.seeds.1;
-        let search = Search { seeds, threads: super::threads(), folder: &dirs.experiments, all: true };
+        let compose_file = workbench.gallery.find(&order.experiment).ok().filter(Experiment::is_compose_file);
+        // Seeds of whole services take long, and would hold back a table that already shows a failure.
+        let all = compose_file.is_none();
+        let search = Search { seeds, threads: super::threads(), folder: &dirs.experiments, all };
         let found = workbench.search(order, &search, Effort::default(), |step| self.on_step(step), job.cancel());
         let found = found.map_err(|problems| problems.to_string())?;
+        self.lock().table = found.table.zip(compose_file).map(|(table, experiment)| table_json(&table, &experiment));
+        self.lock().basis = found.basis;
         self.lock().summary = Some(found.summary);
         if let Some(shrink) = &mut self.lock().shrink {
             shrink.is_ended = true;
@@ -100,6 +109,7 @@ impl ExploreJob {
             Step::Shrinking { tries, was, now, .. } => {
                 status.shrink = Some(Shrink { tries, was, now, is_ended: false });
             }
+            Step::Tabled { rows } => status.rows = (status.rows.0 + 1, rows),
             _ => {}
         }
     }
@@ -125,6 +135,7 @@ impl ExploreJob {
         let name = failure.file.file_stem().map(|stem| stem.to_string_lossy().into_owned());
         self.lock().found = Some(json!({
             "seed": failure.seed,
+            "row": failure.row,
             "outcome": failure.outcome,
             "experiment": name,
             "file": failure.file.display().to_string(),
@@ -156,6 +167,9 @@ impl ExploreJob {
             "shrink": status.shrink.as_ref().map(Shrink::json),
             "found": status.found,
             "summary": status.summary,
+            "rows": status.rows,
+            "table": status.table,
+            "basis": status.basis,
             "error": job.error(),
             "stopping": job.cancel().load(Ordering::Relaxed),
         })
@@ -179,6 +193,25 @@ impl Shrink {
             "seconds": [was.seconds, now.seconds],
         })
     }
+}
+
+/// Adds what the page needs: the legend, each cell's text, and each column's peer.
+fn table_json(table: &Table, experiment: &Experiment) -> Value {
+    let hosts = experiment.program().and_then(|program| program.arguments.get("hosts")?.as_array().cloned());
+    let peer_of = |column: &String| {
+        // A column is `NAME` or `tests in NAME`.
+        let name = column.rsplit(' ').next()?;
+        Some(hosts.as_ref()?.iter().position(|host| host["name"] == name)? + 1)
+    };
+    let mut body = json!(table);
+    body["peers"] = table.services.iter().map(peer_of).collect();
+    body["legend"] = legend(table).into();
+    for (index, row) in table.rows.iter().enumerate() {
+        for (column, cell) in row.cells.iter().enumerate() {
+            body["rows"][index]["cells"][column]["text"] = cell.to_string().into();
+        }
+    }
+    body
 }
 
 fn letter_of(outcome: Outcome) -> u8 {

@@ -35,6 +35,7 @@ fn entry(entry: Entry, registry: &Registry) -> Value {
             body["seed"] = experiment.seed().into();
             body["topic"] = experiment.topic().into();
             body["embedded"] = experiment.path.is_none().into();
+            body["compose"] = experiment.is_compose_file().into();
             body["explore"] = json!(experiment.variants(&Values::new()).first());
             if program.is_some_and(|program| program.kind == ProgramKind::Reporter) {
                 body["network"] = "the program's own sockets".into();

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use rumormill_core::Instant;
 use rumormill_core::assertions::ASSERTION;
+use rumormill_core::facts::health::{HEALTH, TESTS};
 use rumormill_core::trace::{
     CLIENT, COMMAND_STARTED, COMMAND_SUCCEEDED, Event, Kind, OUTPUT, POSITION, PROGRAM, RANGES, READY, RECOVERING,
 };
@@ -189,7 +190,10 @@ impl Timeline {
         {
             // Classify client requests as notes, so that they cannot use up the limit on fault marks.
             let kind = if kind == MarkKind::Fault && event.name == "request" { MarkKind::Note } else { kind };
-            let index = MarkKind::MANY.iter().position(|&(known, _)| known == kind).unwrap_or(0);
+            // A service's output must not crowd out the changes in its health.
+            let is_health = kind == MarkKind::Note && [HEALTH, TESTS].contains(&&*event.name);
+            let counted_as = if is_health { MarkKind::Restart } else { kind };
+            let index = MarkKind::MANY.iter().position(|&(known, _)| known == counted_as).unwrap_or(0);
             self.marks[index].push(Mark::new(event, kind), MarkKind::MANY[index].1);
         }
     }
