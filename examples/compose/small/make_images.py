@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
-"""Builds the images of compose.yaml from Debian's redis-server."""
+"""Builds the images of compose.yaml from Debian's packages."""
 
-import argparse
-import shutil
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from base_images import output_folder, redis
 from pack import Image
 
 HERE = Path(__file__).resolve().parent
@@ -20,19 +19,8 @@ def client(script: str) -> Image:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("folder", nargs="?", type=Path, default=HERE / "images", help="default: images/ beside it")
-    images = parser.parse_args().folder
-    if not shutil.which("redis-server"):
-        sys.exit("a package is missing; run: apt-get install redis-server")
-
-    redis = Image()
-    redis.programs("sh", "redis-server", "redis-cli", "redis-check-aof")
-    redis.copy(HERE / "redis.sh", "/entrypoint.sh")
-    redis.folder("/data")
-    config = {"Entrypoint": ["/entrypoint.sh"], "Cmd": ["redis-server"], "WorkingDir": "/data"}
-    redis.save(images / "redis.tar", "small-redis:1", config)
-
+    images = output_folder(HERE, "redis-server")
+    redis(images, "small-redis:1")
     client("worker.sh").save(images / "worker.tar", "small-worker:1", {"Cmd": ["/worker.sh"]})
 
     tester = client("tester.sh")

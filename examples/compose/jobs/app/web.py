@@ -10,7 +10,8 @@ from contextlib import closing
 from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
 
-from stores import Database, redis
+from database import Database
+from tiny_redis import redis
 
 # A repeated request also writes, so Redis syncs its log before it confirms that one too.
 ENQUEUE = "if redis.call('HINCRBY', KEYS[1], ARGV[1], 1) == 1 then redis.call('RPUSH', KEYS[2], ARGV[1]) end"

@@ -5,7 +5,8 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
-from stores import Database, redis
+from database import Database
+from tiny_redis import redis
 
 FIXED = os.environ.get("FIXED") == "1"
 BOOK = "INSERT INTO ledger (idempotency_key, payment) VALUES (%s, %s) ON CONFLICT DO NOTHING"

@@ -1,4 +1,3 @@
-CREATE TABLE ledger (idempotency_key text PRIMARY KEY, payment text NOT NULL);
 -- The templates are two thirds of the files that each start visits.
 UPDATE pg_database SET datistemplate = false;
 DROP DATABASE template0;
