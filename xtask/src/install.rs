@@ -51,6 +51,7 @@ pub fn all(runner: &mut Runner, needs: Needs) -> Result<()> {
     if needs.rust && needs.tier == Tier::Full {
         results.push(more_servers(runner));
         results.push(newer_etcd(runner));
+        results.push(docker_compose(runner));
     }
     if needs.python {
         results.push(crate::python::install(runner, needs.tier));
@@ -112,6 +113,15 @@ fn more_servers(runner: &mut Runner) -> Result<()> {
     let prefix = tool_prefix("servers");
     let is_installed = prefix.join("bin").exists() || conda(runner, &prefix, &CONDA_SERVERS)?;
     ensure!(is_installed, "cannot install {}; that needs micromamba on PATH", CONDA_SERVERS.join(" and "));
+    Ok(())
+}
+
+/// Installs the program with which our reading of Compose files is compared. It needs no Docker engine for that.
+fn docker_compose(runner: &mut Runner) -> Result<()> {
+    const NAME: &str = "docker-compose";
+    let prefix = tool_prefix(NAME);
+    let is_installed = prefix.join("bin").exists() || conda(runner, &prefix, &[NAME])?;
+    ensure!(is_installed, "cannot install {NAME}; that needs micromamba on PATH");
     Ok(())
 }
 

@@ -38,7 +38,7 @@ const SOURCES: [&str; 13] = [
 ];
 
 /// The examples that import `pack.py`. Each has its own `make_images` module.
-const COMPOSE_EXAMPLES: [&str; 2] = ["examples/compose/jobs", "examples/compose/small"];
+const COMPOSE_EXAMPLES: [&str; 3] = ["examples/compose/jobs", "examples/compose/shop", "examples/compose/small"];
 
 /// Returns the sources of each run of mypy. It refuses two modules of one name, such as the `client` of each workload.
 fn source_groups() -> Result<Vec<Vec<PathBuf>>> {

@@ -15,6 +15,13 @@ pub(crate) fn read(path: &Path) -> Result<String> {
     })
 }
 
+/// The same for an env file, whose values in quotes keep their CR LF.
+pub(crate) fn read_with_line_ends(path: &Path) -> Result<String> {
+    let text = read(path)?;
+    let exact = std::fs::read_to_string(path).ok().filter(|exact| exact.contains("\r\n"));
+    Ok(exact.map_or(text, |exact| exact.trim_start_matches('\u{feff}').into()))
+}
+
 fn read_bounded(path: &Path) -> io::Result<String> {
     // Before opening, which would wait for the writer of a pipe.
     let metadata = path.metadata()?;

@@ -10,6 +10,7 @@ const DEPTH_MAX: usize = 32;
 const SUBSTITUTED_BYTES_MAX: usize = 16 << 20;
 
 pub(crate) type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
+type LookupAt<'a> = &'a dyn Fn(&[String], &str) -> Option<String>;
 
 /// The substitutions in one file.
 pub(crate) struct Interpolation<'a> {
@@ -24,13 +25,17 @@ impl<'a> Interpolation<'a> {
         Self { file, notes, line: 0, substituted_bytes: 0 }
     }
 
-    /// Substitutes in all values. Keys stay as they are.
-    pub(crate) fn tree(&mut self, node: &mut Node, lookup: Lookup) -> Result<()> {
+    /// Substitutes in all values. Keys stay as they are. `lookup_at` is given the keys that lead to a value.
+    pub(crate) fn tree(&mut self, node: &mut Node, path: &mut Vec<String>, lookup_at: LookupAt) -> Result<()> {
         match &mut node.value {
             Value::Null => {}
-            Value::Text(text) => *text = self.text(text, node.line, lookup)?,
+            Value::Text(text) => *text = self.text(text, node.line, &|name| lookup_at(path, name))?,
             Value::List(children) | Value::Map(children) => {
-                children.iter_mut().try_for_each(|child| self.tree(child, lookup))?;
+                for child in children {
+                    path.push(child.key.clone());
+                    self.tree(child, path, lookup_at)?;
+                    path.pop();
+                }
             }
         }
         Ok(())

@@ -55,13 +55,13 @@ pub(crate) const SERVICE: Keys = Keys {
     prefix: "",
     read: "annotations attach build cap_add cap_drop command configs container_name depends_on deploy develop \
         domainname entrypoint env_file environment expose extends extra_hosts group_add healthcheck hostname image \
-        init ipc label_file labels links logging network_mode networks platform ports post_start profiles \
+        init label_file labels links logging network_mode networks platform ports post_start profiles \
         pull_policy pull_refresh_after read_only restart scale secrets stop_grace_period stop_signal tmpfs user \
         volumes volumes_from working_dir",
     ignored: "blkio_config cgroup cgroup_parent cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period \
-        cpu_rt_runtime cpu_shares cpus cpuset device_cgroup_rules dns dns_opt dns_search isolation mac_address \
-        mem_limit mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit privileged \
-        runtime security_opt shm_size stdin_open storage_opt sysctls tty ulimits userns_mode uts",
+        cpu_rt_runtime cpu_shares cpus cpuset device_cgroup_rules dns dns_opt dns_search ipc isolation \
+        mac_address mem_limit mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit \
+        privileged runtime security_opt shm_size stdin_open storage_opt sysctls tty ulimits userns_mode uts",
     refused: &[
         ("pre_start", "make it a service, and depend on it with service_completed_successfully"),
         ("pre_stop", "handle the stop signal in the entry point"),

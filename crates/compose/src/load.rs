@@ -67,9 +67,12 @@ impl<'a> Loader<'a> {
 
     fn substitute(&self, document: &mut Node, shell: &Shell) -> Result<()> {
         let source = Rc::clone(&document.source);
-        let lookup = |name: &str| shell.value(&source.defaults, name);
+        let lookup = |path: &[String], name: &str| match is_passed_on(path) {
+            true => shell.value(&source.defaults, name),
+            false => shell.plain_value(&source.defaults, name),
+        };
         let mut interpolation = Interpolation::new(&source.name, self.notes);
-        interpolation.tree(document, &lookup).map_err(|error| error.in_file(&source.path))
+        interpolation.tree(document, &mut Vec::new(), &lookup).map_err(|error| error.in_file(&source.path))
     }
 
     /// Returns the path of a file that `place` names.
@@ -187,6 +190,17 @@ impl<'a> Loader<'a> {
             return Err(file.error(format!("{} has no services", file.text()?), "correct the path"));
         };
         Ok(Rc::clone(self.bases.entry(path).or_insert(Rc::new(services))))
+    }
+}
+
+/// Whether the hosts get the value at these keys as it is. Only then can a secret's reference stand for a part of it.
+fn is_passed_on(path: &[String]) -> bool {
+    const KEYS: &str = "command content entrypoint environment hostname image post_start user working_dir";
+    match path {
+        [top, ..] if top == options::EXTENSION => true,
+        [_, _, key, inner, ..] if key == "healthcheck" => inner == "test",
+        [_, _, key, ..] => KEYS.split(' ').any(|known| known == key),
+        _ => false,
     }
 }
 

@@ -74,6 +74,8 @@ fn as_mapping(names: &Node) -> Result<Node> {
 /// A name without a value also replaces an earlier one, since it asks for the shell's variable.
 fn environments(earlier: &Node, later: &Node) -> Result<Node> {
     let mut entries = later.pairs(&['='])?;
+    // Compose's `!reset` finds no name in a list.
+    entries.retain(|entry| entry.tag != Tag::Reset || earlier.is_map());
     let replaced = BTreeSet::from_iter(entries.iter().map(|entry| entry.key.clone()));
     entries.splice(..0, earlier.pairs(&['='])?.into_iter().filter(|entry| !replaced.contains(&entry.key)));
     Ok(later.with_value(Value::Map(entries)))

@@ -183,7 +183,9 @@ fn volume(name: &str, place: &Node, context: &Context) -> Result<Content> {
         }
         context.notes.ignore(options, "volumes.driver_opts");
     }
-    Ok(Content::Volume(definition.text_at("name")?.unwrap_or_else(|| name.to_owned())))
+    // Docker calls a volume without a `name` PROJECT_KEY.
+    let name = definition.text_at("name")?.unwrap_or_else(|| name.to_owned());
+    Ok(Content::Volume(name.strip_prefix(&format!("{}_", context.name)).unwrap_or(&name).to_owned()))
 }
 
 /// A config or a secret.

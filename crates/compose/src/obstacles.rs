@@ -53,7 +53,7 @@ impl Obstacles {
                 };
                 Err(Error::new(
                     None,
-                    format!("{} lines keep the services from running:{lines}{more}\n", all.len()),
+                    format!("{} lines keep the services from running:{lines}{more}\n ", all.len()),
                     advice,
                 ))
             }

@@ -58,17 +58,17 @@ pub(crate) fn read(
     let mut shell = Shell::new(environment, concealer);
     let defaults = shell.defaults(None, &discovery::env_files(options, &paths, environment), &paths, &notes)?;
 
-    let (overrides, override_note) = discovery::overrides(file, options, &|name| shell.value(&defaults, name));
+    let (overrides, override_note) = discovery::overrides(file, options, &|name| shell.plain_value(&defaults, name));
     let mut loader = Loader::new(&paths, &notes);
     let documents = loader.parse(&[vec![file.into()], overrides].concat(), &paths.project, &defaults)?;
-    let name = project_name(&documents, &paths, &|name| shell.value(&defaults, name), &notes)?;
+    let name = project_name(&documents, &paths, &|name| shell.plain_value(&defaults, name), &notes)?;
     shell.project_name = Some(name.clone());
     let root = loader.combine(documents, &shell)?;
     let root = root.ok_or_else(|| Error::new(None, "the file is empty", "add the key services"))?;
 
     let selection = &Selection::new(&root, options)?;
     let context = Context { root: &root, name: &name, shell: &shell, selection, paths: &paths, notes: &notes };
-    let profiles = chosen_profiles(&root, options, &|name| shell.value(&defaults, name))?;
+    let profiles = chosen_profiles(&root, options, &|name| shell.plain_value(&defaults, name))?;
     let mut hosts = hosts(&active_services(&profiles, &context)?, &context)?;
     let Some(first) = hosts.first_mut() else {
         let advice = "add one, or name a profile with --profile or COMPOSE_PROFILES";

@@ -8,9 +8,6 @@ use crate::options::EXTENSION;
 use crate::project::{Context, HOSTS_MAX};
 use crate::{environment, keys, lifecycle, mounts, words};
 
-/// The values of `ipc` that join no other container.
-const OWN_IPC: [&str; 3] = ["private", "shareable", "host"];
-
 pub(crate) struct Service<'a> {
     pub node: &'a Node,
     pub host: ServiceHost,
@@ -24,7 +21,6 @@ impl<'a> Service<'a> {
         let notes = context.notes;
         check_name(node)?;
         keys::SERVICE.check(node, notes)?;
-        check_ipc(node, context)?;
         check_platform(node, context)?;
         let (image, other_images) = images(node, context)?;
         let (restart, restarts_max) = lifecycle::restart(node, notes)?;
@@ -99,17 +95,6 @@ fn check_name(service: &Node) -> Result<()> {
     let name = &service.key;
     if name.is_empty() || !name.chars().all(|next| next.is_ascii_alphanumeric() || "._-".contains(next)) {
         return Err(service.error(format!("\"{name}\" cannot name a service"), "use letters, digits and . _ -"));
-    }
-    Ok(())
-}
-
-fn check_ipc(service: &Node, context: &Context) -> Result<()> {
-    match service.text_at("ipc")? {
-        Some(mode) if OWN_IPC.contains(&mode.as_str()) => context.notes.ignore(service.require("ipc")?, "ipc"),
-        Some(mode) => {
-            context.notes.refuse(service.require("ipc")?, format!("ipc: {mode} is not supported"), keys::REMOVE)
-        }
-        None => {}
     }
     Ok(())
 }

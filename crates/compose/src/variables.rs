@@ -61,7 +61,7 @@ impl<'a> Shell<'a> {
         let known = |name: &str| self.find(outer.unwrap_or(&none), name).map(|(value, _)| value);
         let mut values = Variables::new();
         for path in env_files {
-            let (text, name) = (files::read(path)?, paths.short_name(path));
+            let (text, name) = (files::read_with_line_ends(path)?, paths.short_name(path));
             env_file::parse(&text, &name, &known, &mut values, notes).map_err(|error| error.in_file(path))?;
         }
         let files = Vec::from_iter(env_files.iter().map(|path| paths.relative(path))).join(BETWEEN_FILES);
@@ -86,6 +86,12 @@ impl<'a> Shell<'a> {
         let (value, owner) = self.find(defaults, name)?;
         let others = &owner.unwrap_or(defaults).values;
         Some(self.concealer.screen(name, value, owner.map(|owner| &*owner.files), others))
+    }
+
+    /// Returns a value in any case.
+    pub(crate) fn plain_value(&self, defaults: &Defaults, name: &str) -> Option<String> {
+        let project_name = self.project_name.clone().filter(|_| name == PROJECT_NAME);
+        project_name.or_else(|| Some(self.find(defaults, name)?.0))
     }
 
     /// Returns a reference in any case.

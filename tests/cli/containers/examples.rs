@@ -9,35 +9,38 @@ use crate::support::{CommandOutput, finish};
 
 const NOBODY: u32 = 65_534;
 
-fn as_ordinary_user(project: &Project, fixed: &str, words: &str) -> CommandOutput {
+fn as_ordinary_user(project: &Project, (name, value): (&str, &str), words: &str) -> CommandOutput {
     let mut command = Command::new(project.path().join("rumormill"));
-    command.current_dir(project.path()).env_clear().env("HOME", project.path()).env("FIXED", fixed);
+    command.current_dir(project.path()).env_clear().env("HOME", project.path()).env(name, value);
+    command.env("PATH", "/usr/bin:/bin");
     if project.path().metadata().unwrap().uid() == 0 {
         command.uid(NOBODY).gid(NOBODY);
     }
-    finish(command.args(words.split(' ')).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())
+    finish(command.args(shlex::split(words).unwrap()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())
 }
 
 fn copy_of(example: &str) -> Project {
     let project = Project::empty();
-    project.shell(&format!("cp \"$EXAMPLES/{example}/compose.yaml\" {:?} .", env!("CARGO_BIN_EXE_rumormill")));
+    project.shell(&format!("cp \"$EXAMPLES/{example}\"/*.yaml {:?} .", env!("CARGO_BIN_EXE_rumormill")));
     project.shell(&format!("python3 \"$EXAMPLES/{example}/make_images.py\" images; chmod -R a+rwX ."));
     project
 }
 
 fn a_crash_runs_a_job_twice_unless_fixed(example: &str, duration: &str) {
     let project = copy_of(example);
-    let explore = format!("explore compose.yaml --threads 1 --duration {duration}");
-    let found = as_ordinary_user(&project, "0", &format!("{explore} --crashes")).expect(1);
+    let explore = format!("explore compose.yaml --threads 1 --table=false --duration {duration}");
+    let found = as_ordinary_user(&project, ("FIXED", "0"), &format!("{explore} --crashes")).expect(1);
     assert!(!found.out.contains("Two runs with these settings differ"), "{}", found.out);
     found.expect_stdout(&["\"No job runs twice\" fails at tester", "worker restarts", "its last step"]);
-    as_ordinary_user(&project, "1", &format!("{explore} --power-cuts --no-guidance --seeds 1..40")).expect(0);
+    as_ordinary_user(&project, ("FIXED", "1"), &format!("{explore} --power-cuts --no-guidance --seeds 1..40"))
+        .expect(0);
 }
 
 #[test]
 fn the_small_queue_passes_once_it_is_fixed() {
-    let explore = "explore compose.yaml --threads 1 --duration 1s --power-cuts --no-guidance --seeds 1..2";
-    as_ordinary_user(&copy_of("small"), "1", explore).expect(0);
+    let explore =
+        "explore compose.yaml --threads 1 --table=false --duration 1s --power-cuts --no-guidance --seeds 1..2";
+    as_ordinary_user(&copy_of("small"), ("FIXED", "1"), explore).expect(0);
 }
 
 #[test]
@@ -48,4 +51,45 @@ fn the_small_queue_runs_a_job_twice() {
 #[test]
 fn the_queue_with_postgresql() {
     a_crash_runs_a_job_twice_unless_fixed("jobs", "10s");
+}
+
+#[test]
+fn a_part_of_the_shop_shows_its_bugs_in_each_of_the_three_steps() {
+    let project = copy_of("shop");
+    let short = "--outage 3s --within 20s --stay 10s";
+    let explore = format!("explore compose.yaml --without proxy,worker --threads 1 {short} --seeds 1..1");
+    let found = as_ordinary_user(&project, ("BUG", "no-reconnect"), &explore).expect(1).out;
+    let row = |fault: &str| found.lines().find(|line| line.starts_with(fault)).unwrap_or_else(|| panic!("{found}"));
+    assert!(row("kill db for 2s").ends_with("never recovers") && !row("kill api for 2s").contains("never"), "{found}");
+
+    let run = format!("run -f compose.yaml -f orders.yaml --no-record {short} --fault 'kill db for 2s'");
+    as_ordinary_user(&project, ("BUG", "early-ack"), &run).expect(1).expect_stdout(&["lost"]);
+    as_ordinary_user(&project, ("BUG", ""), &format!("{run} --test tests")).expect(0);
+}
+
+mod the_whole_shop {
+    use super::{as_ordinary_user, copy_of};
+
+    fn explore(bug: &str, options: &str) -> crate::support::CommandOutput {
+        as_ordinary_user(&copy_of("shop"), ("BUG", bug), &format!("explore -f compose.yaml --seeds 1..4 {options}"))
+    }
+
+    #[test]
+    fn health_checks_find_four_bugs() {
+        explore("no-reconnect", "").expect(1).expect_stdout(&["api never recovers"]);
+        explore("no-timeout", "").expect(1).expect_stdout(&["worker never recovers"]);
+        explore("start-order", "").expect(1).expect_stdout(&["api never gets ready"]);
+        explore("stops-consuming", "").expect(1).expect_stdout(&["worker never recovers"]);
+    }
+
+    #[test]
+    fn requests_find_two_bugs() {
+        explore("early-ack", "-f orders.yaml").expect(1).expect_stdout(&["but never appears"]);
+        explore("double-retry", "-f orders.yaml").expect(1).expect_stdout(&["more than once"]);
+    }
+
+    #[test]
+    fn the_correct_shop_passes() {
+        explore("", "-f orders.yaml --test tests").expect(0);
+    }
 }

@@ -11,11 +11,17 @@ use crate::command::{Runner, find};
 use crate::tiers::Tier;
 
 /// What the Rust tests of `.ci/run` use. Each package comes with one of its programs or files.
-const CI: [(&str, &str); 9] = [
+const CI: [(&str, &str); 15] = [
+    ("busybox", "busybox"),
     ("g++", "c++"),
     ("gdb", "gdb"),
     ("iproute2", "ip"),
     ("musl-tools", "musl-gcc"),
+    ("nginx-light", "/usr/sbin/nginx"),
+    ("python3-flask", "/usr/lib/python3/dist-packages/flask"),
+    ("python3-gunicorn", "/usr/lib/python3/dist-packages/gunicorn"),
+    ("python3-psycopg2", "/usr/lib/python3/dist-packages/psycopg2"),
+    ("python3-redis", "/usr/lib/python3/dist-packages/redis"),
     ("rabbitmq-server", "/usr/lib/rabbitmq/bin/rabbitmq-server"),
     ("redis-server", "redis-server"),
     ("redis-tools", "redis-benchmark"),
@@ -24,7 +30,7 @@ const CI: [(&str, &str); 9] = [
 ];
 
 /// What `--full` adds: Slurm, sshd, and servers for the simulated Linux.
-const FULL: [(&str, &str); 16] = [
+const FULL: [(&str, &str); 14] = [
     ("munge", "/usr/sbin/munged"),
     ("openssh-server", "/usr/sbin/sshd"),
     ("slurm-client", "/usr/bin/sbatch"),
@@ -38,8 +44,6 @@ const FULL: [(&str, &str); 16] = [
     ("memcached", "/usr/bin/memcached"),
     ("mosquitto", "/usr/sbin/mosquitto"),
     ("nats-server", "/usr/sbin/nats-server"),
-    ("nginx-light", "/usr/sbin/nginx"),
-    ("python3-psycopg2", "/usr/lib/python3/dist-packages/psycopg2"),
     ("zookeeper", "/usr/share/zookeeper/bin"),
 ];
 

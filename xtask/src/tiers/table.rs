@@ -99,6 +99,8 @@ pub const FULL: &[&str] = &[
     "digests",
     // Real Slurm and sshd. `rumormill::cli remote::` has stand-ins for both.
     "rumormill::servers cluster::",
+    // The comparison with Docker Compose.
+    "rumormill-compose::read comparison::",
     // The other packaged servers.
     "python test_server_bugs.py::test_the_default_search_finds_the_lost_update_of_mariadb",
     "rumormill::cli containers::examples::the_queue_with_postgresql",
@@ -109,6 +111,7 @@ pub const FULL: &[&str] = &[
     // Long searches, of which a shorter one is in another tier.
     "gossip-tokio::simulation the_register_is_linearizable",
     "python test_server_bugs.py::test_a_bug_is_found_only_with_its_tactics",
+    "rumormill::cli containers::examples::the_whole_shop::",
     "rumormill::cli containers::examples::the_small_queue_runs_a_job_twice",
     "rumormill::cli documented::bug_searches::dht_",
     "rumormill::cli documented::bug_searches::other_",

@@ -1,6 +1,8 @@
 //! What is refused, and that the error says where and why.
 
-use crate::{load, read, service};
+use serde_json::json;
+
+use crate::{load, read, read_with, service};
 
 #[track_caller]
 fn assert_refused(keys: &str, line: u32, part: &str) {
@@ -10,14 +12,47 @@ fn assert_refused(keys: &str, line: u32, part: &str) {
 
 #[test]
 fn unsupported_keys() {
-    assert_refused("network_mode: host", 4, "network_mode: host is not supported");
+    assert_refused("network_mode: container:other", 4, "not of this project");
     assert_refused("pid: host", 4, "pid is not supported");
-    assert_refused("extends:\n      service: b", 4, "docker compose config");
-    assert_refused("\ninclude: [b.yaml]", 5, "include is not supported");
     assert_refused("platform: linux/arm64", 4, "linux/amd64");
     assert_refused("post_start: [{command: x, user: root}]\n    user: app", 4, "post_start.user differs");
     assert_refused("post_start: [{command: x, environment: [A=1]}]", 4, "post_start.environment differs");
-    assert_refused("\n---\nservices:", 6, "second YAML document");
+}
+
+#[test]
+fn all_refusals_are_listed_with_the_option_that_avoids_them() {
+    let text = "services:
+  proxy: {image: i, volumes: ['./engine.sock:/run/engine.sock'], gpus: all}
+  sidecar: {image: i, network_mode: 'service:proxy'}
+  metrics: {image: i, pid: host}
+  web: {image: i, depends_on: [proxy]}";
+    let message = load(text).unwrap_err().to_string();
+    for part in [":2: proxy: gpus", ":2: proxy: ./engine.sock", ":3: sidecar: it needs", ":4: metrics: pid"] {
+        assert!(message.contains(part), "{message}");
+    }
+    assert!(message.ends_with("add --without proxy,metrics,sidecar)"), "{message}");
+    let rest = read_with(&[("compose.yaml", text)], json!({"without": ["proxy", "metrics", "sidecar"]})).unwrap();
+    assert_eq!((rest.hosts.len(), rest.hosts[0].get("after_start")), (1, None));
+    assert!(!load(&service("pid: host")).unwrap_err().advice.contains("--without"), "nothing would be left");
+}
+
+#[test]
+fn files_and_services_that_cannot_be_merged() {
+    assert_refused("extends: {service: bb}\n  b: {image: i}", 4, "did you mean b?");
+    assert_refused("extends: a", 4, "in a circle");
+    assert_refused("extends: {file: gone.yaml, service: a}", 4, "gone.yaml does not exist");
+    assert_refused("\ninclude: [compose.yaml]", 5, "includes itself");
+    assert_refused("\ninclude: ['oci://somewhere/app']", 5, "not a local file");
+    let error = read(&[("compose.yaml", &service("")), ("compose.override.yaml", "services:\n  a: {usr: x}")]);
+    assert!(error.unwrap_err().to_string().contains("compose.override.yaml:2: unknown key usr"));
+}
+
+#[test]
+fn includes_that_multiply_are_cut_short() {
+    let doubling = |level: usize| (format!("{level}.yaml"), format!("include: [{0}.yaml, {0}.yaml]", level + 1));
+    let files = Vec::from_iter((0..30).map(doubling).chain([("30.yaml".into(), service(""))]));
+    let files = Vec::from_iter(files.iter().map(|(name, text)| (name.as_str(), text.as_str())));
+    assert!(read(&files).unwrap_err().what.contains("more than 1000 files"));
 }
 
 #[test]
@@ -64,8 +99,8 @@ fn mounts_that_cannot_be_copied() {
         assert_refused(&format!("volumes: ['{source}:/m']"), 4, "cannot be copied");
     }
     assert_refused("volumes: [v:/m]", 4, "not one of the file's volumes");
-    assert_refused("volumes: [v:/m]\nvolumes: {v: {external: true}}", 5, "v is external");
-    assert_refused("volumes: [./v:m]", 4, "absolute path");
+    assert_refused("secrets: [s]\nsecrets: {s: {external: true}}", 5, "s is external");
+    assert_refused("volumes: [./v:/]", 4, "absolute path");
     assert_refused("secrets: [s]\nsecrets: {s: {file: gone}}", 5, "gone does not exist");
 }
 

@@ -16,28 +16,31 @@ fn services_become_hosts_in_the_files_order() {
         "restart": "always", "stop_signal": "SIGINT",
         "is_server": true, "extra_hosts": {"one": "10.0.0.1", "two": "::1"},
         "after": ["db"], "after_start": ["worker-1", "worker-2"], "after_exit": ["migrate"],
+        "aliases": ["web.shop_default", "shop-web-1", "shop_web_1"], "init": true,
         "notes": [
-            "compose.yaml:3,25: init is ignored",
-            "compose.yaml:14: ports is ignored",
             "compose.yaml:29,32,35: the separation of networks is ignored",
-            "compose.yaml:33: build is ignored",
-            "compose.yaml:39: a service is left out, as COMPOSE_PROFILES names none of its profiles",
+            "compose.yaml:39: debug is in no active profile, and starts only with --profile debug",
         ],
     });
     let db = json!({
         "name": "db", "image": "db", "from_compose": true,
-        "hostname": "primary", "address": "10.1.0.2",
+        "init": true, "hostname": "primary", "address": "10.1.0.2",
         "aliases": ["pg", "store", "db.shop_back", "pg.shop_back", "store.shop_back", "primary.shop_back", "sql"],
         "ready": {"command": ["/bin/sh", "-c", "ping || exit 1"], "interval": 90.0, "timeout": 0.5},
     });
-    let migrate = json!({"name": "migrate", "image": "shop-migrate", "from_compose": true, "ready": false});
-    let worker = |name| {
+    let migrate = json!({
+        "name": "migrate", "from_compose": true, "ready": false,
+        "image": "shop-migrate", "other_images": ["shop_migrate"], "is_built": true,
+        "aliases": ["migrate.shop_default", "shop-migrate-1", "shop_migrate_1"],
+    });
+    let worker = |number: u8| {
         json!({
-            "name": name, "image": "app", "from_compose": true,
-            "aliases": ["worker"], "after_start": ["db"], "restart": "on-failure",
+            "name": format!("worker-{number}"), "image": "app", "from_compose": true,
+            "aliases": ["worker.shop_default", "worker", format!("shop-worker-{number}"), format!("shop_worker_{number}")],
+            "after_start": ["db"], "restart": "on-failure",
         })
     };
-    assert_eq!(load(SHOP).unwrap(), [web, db, migrate, worker("worker-1"), worker("worker-2")]);
+    assert_eq!(load(SHOP).unwrap(), [web, db, migrate, worker(1), worker(2)]);
 }
 
 #[test]
@@ -113,7 +116,19 @@ fn a_hook_for_root_runs_as_the_images_user_with_a_note() {
 }
 
 #[test]
-fn an_override_file_is_noted() {
-    let hosts = read(&[("compose.yaml", &service("")), ("docker-compose.override.yml", "")]).unwrap();
-    assert!(hosts[0]["notes"][0].as_str().unwrap().starts_with("docker-compose.override.yml is not read"));
+fn a_service_can_use_the_network_and_the_volumes_of_another() {
+    let keys = "network_mode: container:the-b\n    volumes_from: ['c:ro']\n  b: {image: i, container_name: the-b}";
+    let host = host(&format!("{keys}\n  c: {{image: i}}"));
+    assert_eq!(host["network_of"], "b");
+    assert_eq!(host["volumes_from"], json!([{"host": "c", "read_only": true}]));
+    assert_eq!(host["after_start"], json!(["b", "c"]));
+}
+
+#[test]
+fn a_test_starts_in_any_profile_with_what_it_needs() {
+    let text = service("\n  t: {image: i, profiles: [p], depends_on: [mock]}\n  mock: {image: i, profiles: [p]}");
+    let text = text + "  tool: {image: i, profiles: [p]}";
+    let hosts = crate::read_with(&[("compose.yaml", &text)], json!({"tests": ["t"]})).unwrap().hosts;
+    assert_eq!(Vec::from_iter(hosts.iter().map(|host| &host["name"])), ["a", "t", "mock"]);
+    assert_eq!(hosts[1]["test"], true);
 }

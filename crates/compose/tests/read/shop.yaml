@@ -10,7 +10,7 @@ services:
     environment: [A=b=c, SET, UNSET]
     group_add: [mail, 9]
     working_dir: /app
-    stop_signal: 2
+    stop_signal: "2"
     ports: ["80:80"]
     extra_hosts: ["one:10.0.0.1", "two=[::1]"]
     links: ["db:sql", worker]

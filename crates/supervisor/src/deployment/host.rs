@@ -175,7 +175,9 @@ impl Deployment {
         let declared = self.declared(index as u32 + 1);
         let name = &names[index];
         let addresses = self.shared_addresses();
-        let placeholders = if self.are_nodes() || self.code.is_some() || declared.from_compose {
+        // With placeholders, a host depends on all parameters, and runs that differ in one cannot share its start.
+        let is_literal = declared.from_compose || declared.requests.is_some();
+        let placeholders = if self.are_nodes() || self.code.is_some() || is_literal {
             Placeholders::default()
         } else {
             Placeholders::new(names, &addresses, index, &self.folder, parameters)

@@ -1,0 +1,71 @@
+"""An HTTP service that keeps notes in a file. Its argument chooses how it behaves."""
+
+import json
+import os
+import sys
+import threading
+import time
+from http.server import BaseHTTPRequestHandler
+from socketserver import TCPServer
+
+MODE = sys.argv[1]
+TOKEN = os.urandom(4).hex()
+LOG = open("notes", "a+", buffering=1)  # noqa: SIM115
+LOG.seek(0)
+notes = LOG.read().split()
+
+
+def store(note):
+    if MODE == "doubles" or note not in notes:
+        notes.append(note)
+        LOG.write(note + "\n")
+
+
+class Handler(BaseHTTPRequestHandler):
+    def log_message(self, *_):
+        pass
+
+    def reply(self, status, document, headers=()):
+        body = document if isinstance(document, str) else json.dumps(document)
+        self.send_response(status)
+        for header in headers:
+            self.send_header(*header)
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    def do_POST(self):
+        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        if self.path == "/login":
+            return self.reply(200, {"session": {"token": TOKEN}})
+        if self.path != "/notes":
+            return self.reply(404, "no such page")
+        if MODE == "guarded" and self.headers["Authorization"] != f"Bearer {TOKEN}":
+            return self.reply(401, "log in first")
+        if MODE == "delays":
+            threading.Timer(5, store, [body["text"]]).start()
+            return self.reply(202, {})
+        store(body["text"])
+        # A kill is likely to come between the write and the reply.
+        time.sleep(0.2)
+        self.reply(201, {"key": notes.index(body["text"])})
+
+    def do_GET(self):
+        records = [{"text": note, "url": f"/by-text/{note}", "tags": [note, note]} for note in notes]
+        kind, _, argument = self.path.strip("/").partition("/")
+        if kind == "pages":
+            page = int(argument)
+            more = [("Link", f'</pages/{page + 1}>; rel="next"')] if records[7 * page + 7 :] else []
+            self.reply(200, records[7 * page : 7 * page + 7], more)
+        elif kind == "html":
+            self.reply(200, "".join(f"<a href=/by-text/{note}>{note}</a>" for note in notes))
+        elif kind == "first":
+            self.reply(200, records[:50])
+        elif argument:
+            self.reply(200, records[int(argument)])
+        else:
+            self.reply(200, {"notes": records, "latest": records[-1:]})
+
+
+TCPServer.allow_reuse_address = True
+TCPServer.request_queue_size = 99
+TCPServer(("", 80), Handler).serve_forever()
