@@ -147,7 +147,8 @@ fn headline(found: &Found) -> String {
 /// Counts the rows that the table lacks.
 fn untried(found: &Found) -> Option<String> {
     let table = found.table.as_ref().filter(|table| !table.untried.is_empty())?;
-    let is_out_of_time = !found.cancelled && table.rows.iter().all(|row| row.failure.is_none());
+    let is_out_of_time =
+        !found.cancelled && found.inconclusive.is_none() && table.rows.iter().all(|row| row.failure.is_none());
     let advice = if is_out_of_time { "; raise --time-budget" } else { "" };
     let rows = output::plural(table.untried.len() as u64, "more row");
     Some(format!("{rows} not tried, such as `{}`{advice}", table.untried[0]))
@@ -228,6 +229,9 @@ fn runs(found: &Found) -> String {
 fn summary(found: &Found) {
     // The simulator's counters mean little to a team that has written no assertion.
     if found.table.is_some() && found.summary.assertions.is_empty() {
+        if let Some(adds) = found.summary.activity.operations.get("add") {
+            output::line(&format!("{} of {} creates were acknowledged", adds.succeeded, adds.invoked));
+        }
         let omitted = &found.summary.activity.omitted;
         omitted.iter().for_each(|what| output::line(&output::quiet(&format!("the simulated Linux: {what}"))));
     } else {

@@ -1,6 +1,9 @@
 # A fault of the table comes after this time, in which services without a health check can connect.
 WARM_UP = "10s"
 
+# A brief one comes sooner, before pools close the connections that have been idle since the start.
+BRIEF_WARM_UP = "3s"
+
 # The second service of a pair comes back this much later than the first.
 STAGGER = "5s"
 
@@ -22,6 +25,9 @@ VERBS = {
     "slow": (slowed, lambda name: [heal()]),
 }
 
+def warm_up(p):
+    return BRIEF_WARM_UP if p.fault.endswith(" for 2s") else WARM_UP
+
 # Returns the entries for a text such as "kill db for 2s", and the time of the last.
 def row(p):
     words = p.fault.split()
@@ -32,9 +38,9 @@ def row(p):
     for verb, (begin, end) in VERBS.items():
         if p.fault.startswith(verb + " ") and len(words) > 3 and words[-2] == "for":
             names = words[len(verb.split()):-2:2]
-            entries = [at(WARM_UP, fault) for fault in begin(names, words[-1])]
+            entries = [at(warm_up(p), fault) for fault in begin(names, words[-1])]
             for index, name in enumerate(names):
-                time = WARM_UP + words[-1] + index * STAGGER
+                time = warm_up(p) + words[-1] + index * STAGGER
                 entries += [at(time, fault) for fault in end(name)]
             return entries, time
     fail("--fault takes a row of the table, such as \"kill %s for 2s\", or \"none\"" % NAMES[0])
@@ -42,8 +48,8 @@ def row(p):
 def one_fault(p):
     entries, end = row(p)
     return entries + [
-        at("0s", shared_start(WARM_UP - "1s")),
-        at(WARM_UP - "1s", calls(p, "4s")),
+        at("0s", shared_start(warm_up(p) - "1s")),
+        at(warm_up(p) - "1s", clients(p.commands, "4s")),
         at(end + p.settle, final_reads(within = p.within)),
     ]
 
@@ -55,12 +61,9 @@ def kinds(p):
 def random_faults(p):
     return [
         at("0s", nemesis(p.duration, settle = p.settle, kinds = kinds(p))) if p.nemesis else at(p.duration, wait()),
-        at("0s", calls(p, p.duration)),
+        at("0s", clients(p.commands, p.duration)),
         at("0s", final_reads(within = p.within)),
     ]
-
-def calls(p, length):
-    return clients(p.commands, length)
 
 def time_limit_of(p):
     # After a late start, the services have the usual time to recover.

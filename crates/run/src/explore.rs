@@ -373,9 +373,15 @@ impl Workbench {
     ) -> Result<Found, Problems> {
         let prepared = self.prepare_search(order, *search.seeds.start())?;
         let (was, unshrunk) = (OnceLock::new(), OnceLock::new());
+        let first_failing_row = std::sync::Once::new();
         let report = |step: Progress<'_>| match step {
             Progress::Tried { seed, outcome } => progress(Step::Tried { seed, outcome }),
-            Progress::Tabled { rows } => progress(Step::Tabled { rows }),
+            Progress::Tabled { rows, failed } => {
+                if let Some((fault, note)) = failed.filter(|fault| *fault != "none").zip(self.registry.note) {
+                    first_failing_row.call_once(|| note(&format!("`{fault}` fails; completing the table")));
+                }
+                progress(Step::Tabled { rows });
+            }
             Progress::Shrinking { tries, settings, report } => {
                 unshrunk.get_or_init(|| prepared.save_unshrunk(settings, report, search.folder, self.registry.note));
                 let now = Size::of(settings, report);

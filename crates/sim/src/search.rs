@@ -133,6 +133,8 @@ pub enum Progress<'a> {
     Tabled {
         /// The number of all rows.
         rows: usize,
+        /// Its fault, if it has failed.
+        failed: Option<&'a str>,
     },
 }
 

@@ -220,6 +220,7 @@ impl Machine {
             }
             Cause::Input(input) => return Ok(input),
             Cause::KillJobs(purposes) => self.kill_jobs(|job| purposes.contains(&job.purpose), outcome),
+            Cause::SetFrozen(is_frozen) => kernel.set_frozen(is_frozen),
             Cause::EndSetup => return Ok(Input::Kill),
             Cause::Order(order) => {
                 program.harness.iter_mut().for_each(|harness| harness.add_order(&order));

@@ -78,6 +78,8 @@ pub struct Supervised {
     /// The time that it has to recover, once the faults have ended.
     pub(crate) calm: Option<Range<Instant>>,
     is_recovering: bool,
+    /// Whether its processes are [frozen](rumormill_core::facts::health::FREEZE).
+    is_frozen: bool,
     alarm: recovery::Alarm,
     commands: actions::Commands,
 
@@ -116,6 +118,7 @@ impl Supervised {
             ports: Vec::new(),
             calm: None,
             is_recovering: false,
+            is_frozen: false,
             alarm: Default::default(),
             starting: None,
             startup: Default::default(),
@@ -280,6 +283,10 @@ impl Protocol for Supervised {
 
     /// Ends the processes while the machine is still up, so that their connections close and their files survive.
     fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
+        // Docker thaws a container before it stops it. A kill leaves it no further step.
+        if self.is_frozen && cx.situation().ending != Ending::Kill {
+            self.act(cx, Action::SetFrozen(false));
+        }
         self.roles.retain(|role| role.outlives_stop());
         self.fate.is_stopping = true;
         let has_command = self.startup.has_started_command() && !self.fate.has_ended;

@@ -30,6 +30,7 @@ fn log(project: &Project, services: &[(&str, &str, &str)], faults: &str) -> Vec<
         &format!("faults = [{faults}], stop = time_limit('60s')"),
     );
     let mut lines = project.log("t.star");
+    lines.retain(|line| !line.contains(" exited with the code ") && !line.contains(" was killed by signal "));
     lines.sort_by_key(|line| line.split(':').next().map(String::from));
     lines
 }
@@ -148,4 +149,20 @@ fn all_missing_images_are_listed_and_podmans_are_found() {
     project.write("compose.yaml", &format!("{web}  a: {{image: 'x:1'}}\n  b: {{image: 'x:1'}}\n  c: {{build: .}}"));
     let lines = ["x:1, for a, b", "shop-c, for c", "docker pull x:1 && docker compose build"];
     project.run("run compose.yaml").expect(2).expect_stderr(&lines);
+}
+
+#[test]
+fn the_kernel_of_a_frozen_service_still_answers() {
+    let project = project();
+    let file = "services:
+  db: {image: 'a:1', command: nc -ll -p 1 -e cat, healthcheck: {test: 'true'}}
+  api: {image: 'a:1', command: [sh, -c, 'while sleep 2; do nc -w 1 db 1 -e busybox true && echo connects; done']}
+  clock: {image: 'a:1', command: [sh, -c, 'while sleep 2; do echo ticks; done']}";
+    project.write("compose.yaml", file);
+    let count = |fault: &str, line: &str| {
+        project.run(&format!("run compose.yaml --stay 1s --fault '{fault} for 20s'")).expect(0);
+        project.log("latest").iter().filter(|logged| *logged == line).count()
+    };
+    assert!(count("freeze db", "api: connects") > count("cut off db", "api: connects") + 5);
+    assert!(count("freeze clock", "clock: ticks") + 5 < count("cut off clock", "clock: ticks"));
 }

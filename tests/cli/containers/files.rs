@@ -4,7 +4,7 @@ use crate::support::project::Project;
 
 const RUN: &str = "--fault none --outage 3s --stay 1s";
 const FILE: &str = "services:
-  a: {image: 'sh:1', command: sh -c 'echo ${WORD:-base}; exec sleep infinity', healthcheck: {test: 'true'}}
+  a: {image: 'sh:1', command: [sh, -c, 'echo ${WORD:-base}; exec sleep infinity'], healthcheck: {test: 'true'}}
 ";
 
 fn project() -> Project {

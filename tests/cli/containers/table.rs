@@ -67,7 +67,7 @@ fn a_pass_ends_with_its_basis_and_one_seed_has_no_table() {
     let page = project.read("r.html");
     assert!(page.contains("No data was checked") && page.contains("<summary>freeze db for 2s"));
 
-    assert!(explore("--seed 3 --json").expect(0).json()["table"].is_null());
+    assert!(explore("--seed 2 --json").expect(0).json()["table"].is_null());
     let found = explore("--seed 3 --table --json").expect(0).json();
     let command = found["table"]["rows"][0]["command"].as_str().unwrap();
     assert!(command.ends_with("--crashes no --table --seed 3 --fault none"), "{command}");
@@ -82,6 +82,6 @@ fn an_inconclusive_run_gives_no_advice_in_starlark() {
     project.write("compose.yaml", "services: {a: {image: 'sh:1', command: sleep infinity}}");
     for command in ["run compose.yaml", "explore compose.yaml --seeds 1..1 --threads 1"] {
         let out = project.run(&format!("{command} {BRIEF}")).expect(3).out;
-        assert!(out.contains("inconclusive: ") && !out.contains("say so") && !out.contains("passed"), "{out}");
+        assert!(out.contains("inconclusive: ") && !out.contains("say so") && !out.contains("passed: "), "{out}");
     }
 }

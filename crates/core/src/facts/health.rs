@@ -1,4 +1,4 @@
-//! How a service fares, as its host tells the director, and the request that asks it to recover.
+//! How a service fares, as its host tells the director, and the requests that freeze it and ask it to recover.
 
 use std::fmt;
 use std::time::Duration;
@@ -30,6 +30,12 @@ impl Health {
         [Self::Well, Self::Ill, Self::Restarted, Self::Lost].into_iter().find(|health| *health as u64 == value)
     }
 }
+
+/// The requests that stand for a pause of a Compose file's service, and for its end. As with `docker pause`, its
+/// processes stop, but its kernel still answers packets.
+pub const FREEZE: &str = "freeze all processes";
+/// See [`FREEZE`].
+pub const THAW: &str = "thaw all processes";
 
 /// The request which tells the hosts that no fault follows. Each then says whether it is
 /// [recovering](crate::trace::RECOVERING).

@@ -88,6 +88,11 @@ fn check_url(url: &str) -> Result<()> {
     let rest = url.strip_prefix("http://").or(url.strip_prefix("https://"));
     let rest = rest.context(format!("needs a URL that begins with http://, {EXAMPLE}"))?;
     let host = rest.split([':', '/', '?']).next().unwrap_or_default();
+    let has_user = rest.split('/').next().is_some_and(|authority| authority.contains('@'));
+    ensure!(
+        !has_user,
+        "cannot have a user in its URL; send a header, as in headers: {{Authorization: Basic dXNlcjpwYXNz}}"
+    );
     ensure!(
         !["", "localhost", "127.0.0.1", "0.0.0.0"].contains(&host),
         "is sent from inside the network, so its URL needs the name of a service and the port within its container, \

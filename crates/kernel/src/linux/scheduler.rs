@@ -59,6 +59,8 @@ pub struct Scheduler {
     busy_time: u64,
     /// For how long a fault stops all threads, from the end of this step.
     pub freeze: Option<u64>,
+    /// Whether all threads stand still until further notice.
+    is_frozen: bool,
     /// How many more steps the host can take before it counts as busy.
     steps_left: u32,
     /// The changes of files since the host was last idle, and the bytes written since it last stood still.
@@ -86,6 +88,7 @@ impl Scheduler {
             busy_until: 0,
             busy_time: 0,
             freeze: None,
+            is_frozen: false,
             steps_left: 0,
             file_changes: 0,
             written_bytes: 0,
@@ -134,9 +137,14 @@ impl Kernel {
         }
     }
 
+    /// Stops all threads, or lets them go on, as the freezer of a control group does. The network keeps working.
+    pub fn set_frozen(&mut self, is_frozen: bool) {
+        self.scheduler.is_frozen = is_frozen;
+    }
+
     /// Runs the threads until all of them wait, or the host stands still.
     pub(super) fn run_threads(&mut self, guest: &mut dyn Guest) -> Result<(), Stop> {
-        if self.clocks.monotonic >= self.scheduler.busy_until {
+        if self.clocks.monotonic >= self.scheduler.busy_until && !self.scheduler.is_frozen {
             self.scheduler.next_review = 0;
             self.scheduler.written_bytes = 0;
             let pause = self.run_until_pause(guest)?;
@@ -220,6 +228,9 @@ impl Kernel {
 
     /// Returns the next monotonic time at which a thread can go on without further input.
     pub(super) fn next_deadline(&self) -> Option<u64> {
+        if self.scheduler.is_frozen {
+            return None;
+        }
         if self.scheduler.busy_until > self.clocks.monotonic {
             return Some(self.scheduler.busy_until);
         }

@@ -37,7 +37,8 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
     let has_runs = summary.seeds > 0 || witnessed.stuck.count > 0 || table.as_ref().is_some_and(Table::has_faults);
     let inconclusive = (failure.is_none() && has_runs).then(|| {
         let mut gaps = evidence::find_gaps(names, &summary, &witnessed).into_iter();
-        witnessed.stuck.gap().or_else(|| gaps.find(|why| !search.allowed.contains(&why.gap)))
+        let unfinished = || search.opening.gap_of(table.as_ref()?).filter(|_| !search.is_cancelled());
+        witnessed.stuck.gap().or_else(unfinished).or_else(|| gaps.find(|why| !search.allowed.contains(&why.gap)))
     });
     summary.message_orders = corpus.values(0);
     for (item, coverage) in (1..).zip(search.subject.coverage.iter()) {

@@ -251,7 +251,7 @@ impl Worker<'_> {
 
     fn run_row(&self, index: usize, output: &mut JobOutput) -> Result<(), String> {
         let rows = &self.search.opening.rows;
-        let (.., settings) = &rows[index];
+        let (_, fault, settings) = &rows[index];
         let mut run = self.search.subject.start(settings, Purpose::Search)?;
         run.shards[0].activity = Some(Box::default());
         if advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over).is_none() {
@@ -264,7 +264,8 @@ impl Worker<'_> {
             Some(Outcome::Completed) => output.totals = Summary { seeds: 0, ..totals_of(&*run) },
             _ => output.failure = Some(Failed::of(&self.search.subject, &run, None)),
         }
-        (self.search.progress)(super::Progress::Tabled { rows: rows.len() });
+        let failed = output.failure.is_some().then_some(&**fault);
+        (self.search.progress)(super::Progress::Tabled { rows: rows.len(), failed });
         Ok(())
     }
 

@@ -8,11 +8,13 @@ use rumormill_core::facts::Symptom;
 use rumormill_core::facts::health::Health;
 use rumormill_core::facts::quotation::without_output;
 use rumormill_core::plan::Fault;
+use rumormill_core::property::Gap;
 use serde::{Deserialize, Serialize};
 
 use crate::Settings;
 use crate::director::Director;
 use crate::engine::{CheckedEngine, Control};
+use crate::evidence::Inconclusive;
 use crate::shard::activity::{is_disturbance, names_of};
 
 /// What each fault does to each service.
@@ -103,6 +105,16 @@ pub struct Opening {
     pub shares_time: bool,
 }
 
+impl Opening {
+    /// Services without a harness pass only once each has had each fault.
+    pub(crate) fn gap_of(&self, table: &Table) -> Option<Inconclusive> {
+        let is_untried =
+            |(round, fault, _): &(Round, String, Settings)| *round != Round::Pairs && table.untried.contains(fault);
+        let why = "the time ran out before each service had had each fault. Raise --time-budget, or add --table=false";
+        (!self.shares_time && self.rows.iter().any(is_untried)).then(|| Inconclusive::new(Gap::NoEvidence, why))
+    }
+}
+
 /// A row before the columns of all rows are known.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Observation {
@@ -172,4 +184,15 @@ impl Table {
     pub fn has_faults(&self) -> bool {
         self.rows.len() > 1
     }
+}
+
+#[test]
+fn only_pairs_can_be_missing_from_a_pass_without_a_harness() {
+    let rows = [(Round::Long, "single"), (Round::Pairs, "pair")];
+    let rows = Vec::from(rows.map(|(round, fault)| (round, fault.to_string(), Settings::new(1, 2))));
+    let has_gap = |untried: &str, shares_time| {
+        let table = Table { untried: vec![untried.into()], ..Table::default() };
+        Opening { rows: rows.clone(), shares_time }.gap_of(&table).is_some()
+    };
+    assert_eq!([has_gap("single", false), has_gap("pair", false), has_gap("single", true)], [true, false, false]);
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use rumormill_core::facts::Complaint;
+use rumormill_core::facts::health::{FREEZE, THAW};
 use rumormill_core::plan::{DiskFate, Fault};
 use rumormill_core::time::nanos;
 use rumormill_core::trace::Kind;
@@ -123,6 +124,11 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 self.cells[index].meta.set(if *disk == DiskFate::Lost { RESTARTS | WIPES } else { RESTARTS }, true);
             }
             Fault::Join { .. } if !meta.is(UP | CRASHED) => self.boot(time, index, Kind::Started),
+            Fault::Pause { .. } | Fault::Resume { .. } if let Some(request) = self.freeze_request(fault) => {
+                if meta.is(UP) && !meta.is(STOPPING) {
+                    self.request(trigger, request);
+                }
+            }
             Fault::Pause { .. } if meta.is(UP) && !meta.is(STOPPING) || !self.begun => {
                 self.backlogs.entry(index as u64).or_default().paused = true;
                 self.cells[index].meta.set(BACKLOGGED, true);
@@ -143,6 +149,12 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             }
             _ => {}
         }
+    }
+
+    /// Returns the request that stands for a pause or its end, if the peers are the services of a Compose file.
+    fn freeze_request(&self, fault: &Fault) -> Option<P::Request> {
+        P::tested_servers(&self.config).filter(|servers| servers.is_compose_file)?;
+        P::parse_request(&self.config, if matches!(fault, Fault::Pause { .. }) { FREEZE } else { THAW })
     }
 
     pub(super) fn resume(&mut self, time: u64, index: usize) {

@@ -63,6 +63,7 @@ pub(crate) enum Cause {
     KillJobs(Vec<Purpose>),
     /// Ends what the set-up has left running, and makes its files durable.
     EndSetup,
+    SetFrozen(bool),
     /// For the process of the host's command.
     Signal(Signal),
     /// A line for a [hosted](crate::roles::hosted) program.
@@ -120,6 +121,7 @@ impl Hash for Cause {
                     .hash(state);
             }
             Self::Restart(pid) => pid.hash(state),
+            Self::SetFrozen(is_frozen) => is_frozen.hash(state),
             Self::Input(input) => {
                 discriminant(input).hash(state);
                 match input {

@@ -4,7 +4,7 @@ use std::fmt;
 
 use nix::sys::signal::Signal;
 use rumormill_core::coverage::hash;
-use rumormill_core::facts::health::FaultsEnded;
+use rumormill_core::facts::health::{FREEZE, FaultsEnded, THAW};
 use rumormill_core::facts::{ExitStatus, HostCommand, OnFailure};
 use rumormill_core::plan::templates::{FAULTS_STOPPED, KILL_COMMANDS, RECOVERY_IS_DUE};
 use rumormill_sim::search::shell_word;
@@ -77,6 +77,7 @@ pub(crate) enum Action {
     /// Fails the run if the host has not come back from a restart.
     DemandRecovery,
     EndFaults(FaultsEnded),
+    SetFrozen(bool),
     /// Lets the programs go on that have asked for a time without faults.
     GrantQuiet,
 }
@@ -88,6 +89,7 @@ impl Action {
             _ if text == KILL_COMMANDS => Some(Ok(Self::KillTests)),
             _ if text == RECOVERY_IS_DUE => Some(Ok(Self::DemandRecovery)),
             _ if let Some(ended) = FaultsEnded::parse(text) => Some(Ok(Self::EndFaults(ended))),
+            _ if text == FREEZE || text == THAW => Some(Ok(Self::SetFrozen(text == FREEZE))),
             _ if text == FAULTS_STOPPED => Some(Ok(Self::GrantQuiet)),
             _ if let Some(command) = HostCommand::parse(text) => Self::job_of(command).map(Self::Run).map(Ok),
             ("signal", name) => {

@@ -61,6 +61,10 @@ impl Supervised {
                     Some(cx.monotonic()..cx.monotonic() + ended.within + cx.config.deployment.start_allowance());
                 return self.run(cx, None);
             }
+            Action::SetFrozen(is_frozen) => {
+                self.is_frozen = is_frozen;
+                Cause::SetFrozen(is_frozen)
+            }
             Action::GrantQuiet => Cause::Input(Input::Unpark),
             _ if self.fate.is_stopping || !self.startup.has_started_command() => {
                 return cx.note("this host is not running, and ignores the request");

@@ -35,7 +35,7 @@ impl Supervised {
 
     /// Returns what a role wants the host to do now.
     pub(super) fn step_roles(&mut self, cx: &mut Cx<'_>) -> Option<Cause> {
-        if self.fate.is_stopping {
+        if self.fate.is_stopping || self.is_frozen {
             return None;
         }
         let next = self.ask_roles(|role, host| role.step(host, cx));

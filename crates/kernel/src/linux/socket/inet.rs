@@ -204,6 +204,9 @@ impl Family for Inet {
         }
         let to = (!message.to.is_empty()).then(|| self.destination(cx.kernel, message.to)).transpose()?;
         ensure(to.is_none_or(|to| to.port() != 0) || self.icmp.is_some(), EINVAL)?;
+        if cx.kernel.network.getpeername(self.id).is_err() {
+            super::options::ignore_error_queue(cx, file);
+        }
         let destination = to.or_else(|| cx.kernel.network.getpeername(self.id).ok());
         let marks = ancillary::marks(cx.kernel, file, destination, message.control)?;
         let datagrams = match ancillary::segment_bytes(cx.kernel, file, message.control)? {

@@ -80,7 +80,10 @@ fn receive(cx: &mut Context<'_>, fd: Fd, buffers: &[Buffer], flags: MessageFlags
     let (socket, file) = cx.socket(fd)?;
     // Nobody can have sent urgent data, and no error is ever queued.
     ensure(!flags.contains(MessageFlags::MSG_OOB), EINVAL)?;
-    ensure(!flags.contains(MessageFlags::MSG_ERRQUEUE), EAGAIN)?;
+    if flags.contains(MessageFlags::MSG_ERRQUEUE) {
+        super::options::ignore_error_queue(cx, file);
+        return Err(EAGAIN.into());
+    }
     let file = file.with(OpenFlags::O_NONBLOCK, flags.contains(MessageFlags::MSG_DONTWAIT));
     let capacity = total_length(buffers);
     let peeks = flags.contains(MessageFlags::MSG_PEEK);

@@ -75,7 +75,7 @@ options! {
         IP_OPTIONS => Bytes(0),
         IP_MTU => ReadOnly,
         IP_ADD_MEMBERSHIP | IP_DROP_MEMBERSHIP | MCAST_JOIN_GROUP | MCAST_LEAVE_GROUP => WriteOnly,
-        IP_RECVERR => Ignored,
+        IP_RECVERR => Flag(false),
         IP_TRANSPARENT => Declined(EPERM),
         IP_ADD_SOURCE_MEMBERSHIP | IP_BLOCK_SOURCE | MCAST_JOIN_SOURCE_GROUP | MCAST_BLOCK_SOURCE => Refused,
         IP_RECVORIGDSTADDR => Refused,
@@ -89,7 +89,7 @@ options! {
         IPV6_MULTICAST_HOPS | IPV6_MTU_DISCOVER => Number(1),
         IPV6_MTU => Number(1500),
         IPV6_ADD_MEMBERSHIP | IPV6_DROP_MEMBERSHIP | MCAST_JOIN_GROUP | MCAST_LEAVE_GROUP => WriteOnly,
-        IPV6_RECVERR => Ignored,
+        IPV6_RECVERR => Flag(false),
         IPV6_TRANSPARENT => Declined(EPERM),
         MCAST_JOIN_SOURCE_GROUP | MCAST_BLOCK_SOURCE | IPV6_RECVORIGDSTADDR | IPV6_ADDRFORM => Refused,
     }
@@ -213,4 +213,13 @@ pub fn sys_getsockopt(
     };
     value.truncate(capacity);
     cx.write_address(buffer, length, &value)
+}
+
+/// Notes that a socket gets none of the errors that it has asked for. glibc's resolver always asks, but a connected socket
+/// that does not read its queue of errors sees no difference.
+pub fn ignore_error_queue(cx: &mut Context<'_>, file: File) {
+    let options = [(libc::IPPROTO_IP, libc::IP_RECVERR), (libc::IPPROTO_IPV6, libc::IPV6_RECVERR)];
+    if options.into_iter().any(|key| cx.kernel.has_option(file.id, key)) {
+        cx.ignore("IP_RECVERR");
+    }
 }
