@@ -195,7 +195,7 @@ class Ids:
         return Counter(int(digits) for digits in self.pattern.findall(text))
 
     def in_json(self, value: Any) -> Counter[int]:
-        """The items of a list are separate records. An object that has an id is one record, whatever else repeats it."""
+        """The items of a list are separate records. An object with an id is one record, whatever repeats it."""
         if isinstance(value, list):
             return add_up(map(self.in_json, value))
         if not isinstance(value, dict):
@@ -252,7 +252,7 @@ class Client:
 
     def pages(self) -> Iterator[Reply]:
         request = self.settings["list"]
-        seen = set()
+        seen: set[str] = set()
         while len(seen) < PAGES_MAX:
             page = self.session.send(request)
             yield page
@@ -397,7 +397,8 @@ def describe_missing(client: Client) -> str:
     found = len(client.acknowledged) - len(client.missing)
     if not found:
         reply = f", which is {next(client.pages()).text[:160]!r}" if "list" in client.settings else ""
-        return f"`create` is acknowledged, but {first} never appears in the answer{reply}. Put {client.ids.placeholder} in a field that the answer has"
+        advice = f"Put {client.ids.placeholder} in a field that the answer has"
+        return f"`create` is acknowledged, but {first} never appears in the answer{reply}. {advice}"
     return (
         f"only {found} of {len(client.acknowledged)} acknowledged ids appear, and {first} does not. "
         "If `list` returns only a page, ask for 1000 entries in its URL, or use `fetch` instead"

@@ -48,7 +48,8 @@ fn source_groups() -> Result<Vec<Vec<PathBuf>>> {
     folders.sort();
     folders.push("benches/server-bugs".into());
     let apart = folders.into_iter().map(|folder| vec!["python/rumormill".into(), folder]);
-    let compose = COMPOSE_EXAMPLES.map(|folder| vec![PathBuf::from("examples/compose/pack.py"), folder.into()]);
+    let shared = ["pack.py", "base_images.py", "common"].map(|name| PathBuf::from("examples/compose").join(name));
+    let compose = COMPOSE_EXAMPLES.map(|folder| [&shared[..], &[folder.into()]].concat());
     Ok([SOURCES.map(PathBuf::from).to_vec()].into_iter().chain(apart).chain(compose).collect())
 }
 

@@ -74,9 +74,10 @@ def health() -> Reply:
     return {"status": "ok"}, 200
 
 
-@app.errorhandler(OSError)
-@app.errorhandler(psycopg2.Error)
-@app.errorhandler(redis.RedisError)
 def unavailable(error: Exception | str) -> Reply:
     print(f"{request.method} {request.path} failed: {error}")
     return {"error": str(error)}, 503
+
+
+for kind in [OSError, psycopg2.Error, redis.RedisError]:
+    app.register_error_handler(kind, unavailable)
