@@ -316,6 +316,9 @@ class Client:
             if now - self.progressed_at < within / 3:
                 raise Mistake(f"acknowledged ids are still appearing after {within:.0f} s; raise --within")
         counts = self.count() if counts is None else counts
+        # A record that arrives between two pages pushes another onto both.
+        if max(counts.values(), default=0) > 1:
+            counts &= self.count()
         self.explain(counts)
         return sorted(counts.elements())
 
@@ -327,9 +330,8 @@ class Client:
             log(f"{self.ids.name(number)} was acknowledged with {status}, but never appears")
         for number in doubled[:1]:
             attempts = self.attempts[number]
-            advice = "; if clients must not repeat this request, set `retry: false`" if attempts > 1 else ""
             sent = "once" if attempts == 1 else f"{attempts} times"
-            log(f"{self.ids.name(number)} was sent {sent}, and appears {counts[number]} times{advice}")
+            log(f"{self.ids.name(number)} was sent {sent}, and appears {counts[number]} times")
 
     def perform(self, call: dict[str, Any]) -> dict[str, Any]:
         if call["f"] == "add":
@@ -401,7 +403,7 @@ def describe_missing(client: Client) -> str:
         return f"`create` is acknowledged, but {first} never appears in the answer{reply}. {advice}"
     return (
         f"only {found} of {len(client.acknowledged)} acknowledged ids appear, and {first} does not. "
-        "If `list` returns only a page, ask for 1000 entries in its URL, or use `fetch` instead"
+        "If `list` returns a page without the URL of the next, ask for 1000 entries, or use `fetch` instead"
     )
 
 

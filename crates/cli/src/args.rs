@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use clap::Args;
 use rumormill_experiment::{Problem, Values};
 
-use crate::options::compose::ComposeArgs;
 use crate::{Failure, output};
 
 /// The variable that does for all commands what `--snapshot-memory` does for a local search.
@@ -73,6 +72,32 @@ pub(crate) struct Choice {
     pub(crate) time_limit: Option<String>,
     #[command(flatten)]
     pub(crate) compose: ComposeArgs,
+}
+
+/// The heading of the options for them in `--help`.
+const COMPOSE: &str = "Compose files";
+
+/// How a Compose file is read.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct ComposeArgs {
+    /// Merge this file into the earlier ones, and read no override file unasked; repeatable
+    #[arg(short, long, value_name = "FILE", help_heading = COMPOSE)]
+    pub(crate) file: Vec<String>,
+    /// Take variables from this file instead of .env; repeatable
+    #[arg(long, value_name = "FILE", help_heading = COMPOSE)]
+    pub(crate) env_file: Vec<String>,
+    /// Also start the services of this profile; repeatable
+    #[arg(long, value_name = "NAME", help_heading = COMPOSE)]
+    pub(crate) profile: Vec<String>,
+    /// Leave out this service; repeatable
+    #[arg(long, value_name = "SERVICE", value_delimiter = ',', help_heading = COMPOSE)]
+    pub(crate) without: Vec<String>,
+    /// A service that runs your tests, which must pass before and after the faults; repeatable
+    #[arg(long, value_name = "SERVICE", value_delimiter = ',', help_heading = COMPOSE)]
+    pub(crate) test: Vec<String>,
+    /// A command that runs your tests in a service, as in 'api: pytest'; repeatable
+    #[arg(long, value_name = "SERVICE: COMMAND", help_heading = COMPOSE)]
+    pub(crate) test_command: Vec<String>,
 }
 
 impl Choice {

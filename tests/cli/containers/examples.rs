@@ -84,7 +84,7 @@ mod the_whole_shop {
 
     #[test]
     fn requests_find_two_bugs() {
-        explore("early-ack", "-f orders.yaml").expect(1).expect_stdout(&["but never appears"]);
+        explore("early-ack", "-f orders.yaml").expect(1).expect_stdout(&["its id never appears"]);
         explore("double-retry", "-f orders.yaml").expect(1).expect_stdout(&["more than once"]);
     }
 

@@ -28,6 +28,7 @@ fn files_are_merged_as_compose_would() {
     ] {
         project.run(&format!("run {files} {RUN}")).expect(0);
         assert_eq!(project.log("latest"), [format!("a: {word}")], "{files}");
+        project.run("replay latest").expect(0);
     }
     project.experiment("compose(['compose.yaml', 'other/more.yaml'])", "stop = time_limit('1s')");
     assert_eq!(project.log("t.star"), ["a: more"]);

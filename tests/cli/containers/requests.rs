@@ -29,15 +29,15 @@ fn a_retry_doubles_work_unless_the_service_is_idempotent() {
     let project = project();
     run(&project, "correct", &[CREATE, LIST]).expect(0);
     assert!(client_says(&project, "is sent again"));
-    run(&project, "doubles", &[CREATE, LIST]).expect(1).expect_stdout(&["duplicate"]);
-    assert!(client_says(&project, "appears 2 times; if clients must not repeat this request, set `retry: false`"));
+    run(&project, "doubles", &[CREATE, LIST]).expect(1).expect_stdout(&["doubled: the id of", "retry: false"]);
+    assert!(client_says(&project, "times, and appears 2 times"));
     run(&project, "doubles", &[CREATE, LIST, "retry: false"]).expect(0);
 }
 
 #[test]
 fn late_work_is_awaited_and_lost_work_is_found_in_any_form_of_answer() {
     let project = project();
-    run(&project, "delays", &[CREATE, "list: http://api/html"]).expect(1).expect_stdout(&["lost"]);
+    run(&project, "delays", &[CREATE, "list: http://api/html"]).expect(1).expect_stdout(&["lost: the create #"]);
     assert!(client_says(&project, "was acknowledged with 202, but never appears"));
     project.run("run compose.yaml --no-record --within 30s --stay 1s --fault 'freeze api for 2s'").expect(0);
     run(&project, "correct", &[CREATE, "list: http://api/pages/0"]).expect(0);

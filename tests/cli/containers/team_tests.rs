@@ -68,3 +68,10 @@ fn a_service_that_looks_like_a_test_gets_a_hint_and_no_faults() {
     let project = project(&format!("test -s /v/up; sleep 30; {IS_FIRST_START}"));
     project.run(&format!("{RUN} --no-record")).expect(0).expect_stderr(&["add --test tests"]);
 }
+
+#[test]
+fn one_lucky_pass_is_no_recovery() {
+    let is_lucky = "printf x >>/v/runs; read runs </v/runs || :; test $((${#runs} % 3)) = 0";
+    let project = project(&format!("{is_lucky} || {{ {IS_FIRST_START}; }}"));
+    project.run(&format!("{RUN} --no-record --test tests")).expect(1).expect_stdout(&["FAILED test_cart"]);
+}

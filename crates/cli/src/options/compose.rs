@@ -6,44 +6,19 @@ use std::path::{Path, PathBuf};
 
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
-use clap::{Arg, ArgMatches, Args, Command};
+use clap::{Arg, ArgMatches, Command};
 use rumormill_experiment::{ComposeOptions, ComposeSetting, Gallery, Problem};
 use serde_json::Value as Json;
 
 use super::WITH_PARAMETERS;
-use crate::args::Choice;
+use crate::args::{Choice, ComposeArgs};
 use crate::command::parsed;
-
-const HEADING: &str = "Compose files";
 
 /// The names of [`ComposeArgs`]. With any other experiment they are parameters, as in earlier releases.
 pub(crate) const NAMES: [&str; 6] = ["env-file", "file", "profile", "test", "test-command", "without"];
 
 /// The file's defaults that mean to `run` what they mean to `explore`.
 const ALSO_FOR_RUN: [&str; 4] = ["check", "seed", "skip_check", "time_limit"];
-
-/// How a Compose file is read.
-#[derive(Args, Clone, Debug)]
-pub(crate) struct ComposeArgs {
-    /// Merge this file into the earlier ones, and read no override file unasked; repeatable
-    #[arg(short, long, value_name = "FILE", help_heading = HEADING)]
-    pub(crate) file: Vec<String>,
-    /// Take variables from this file instead of .env; repeatable
-    #[arg(long, value_name = "FILE", help_heading = HEADING)]
-    env_file: Vec<String>,
-    /// Also start the services of this profile; repeatable
-    #[arg(long, value_name = "NAME", help_heading = HEADING)]
-    profile: Vec<String>,
-    /// Leave out this service; repeatable
-    #[arg(long, value_name = "SERVICE", value_delimiter = ',', help_heading = HEADING)]
-    without: Vec<String>,
-    /// A service that runs your tests, which must pass before and after the faults; repeatable
-    #[arg(long, value_name = "SERVICE", value_delimiter = ',', help_heading = HEADING)]
-    test: Vec<String>,
-    /// A command that runs your tests in a service, as in 'api: pytest'; repeatable
-    #[arg(long, value_name = "SERVICE: COMMAND", help_heading = HEADING)]
-    test_command: Vec<String>,
-}
 
 pub(crate) fn options_of(choice: &Choice) -> ComposeOptions {
     let ComposeArgs { file, env_file, profile, without, test, test_command } = choice.compose.clone();

@@ -1,14 +1,14 @@
 //! Finds the protocol of an experiment or of a recorded run.
 //!
 //! A recorded run is untrusted, so the command in its source is never executed. The program is looked up by name among
-//! the local experiment files instead.
+//! the local experiment files instead, unless the source is [the user's own](own_projects).
 
 use std::sync::{Arc, PoisonError};
 
 use rumormill_experiment::{Experiment, Problem, Program, did_you_mean};
 use rumormill_trace::RunFile;
 
-use super::{Registry, Runnable, program};
+use super::{Registry, Runnable, own_projects, program};
 use crate::Workbench;
 
 type Found = Result<Arc<dyn Runnable>, Problem>;
@@ -16,6 +16,7 @@ type Found = Result<Arc<dyn Runnable>, Problem>;
 impl Registry {
     /// Returns an experiment's protocol. A lock-step program is restarted, so that edits take effect.
     pub(crate) fn protocol_of(&self, experiment: &Experiment) -> Found {
+        own_projects::remember(experiment);
         let found = match experiment.program() {
             Some(program) => self.load(program),
             None if Program::is_named_by(&experiment.source) => {
@@ -92,6 +93,9 @@ impl Workbench {
     fn find_program(&self, experiment: &str, protocol: &str, source: &str) -> Result<Option<Program>, Problem> {
         if !Program::is_named_by(source) {
             return Ok(None);
+        }
+        if let Some(program) = own_projects::program_with(experiment, source) {
+            return Ok(Some(program));
         }
         let mut entries = self.gallery.entries();
         entries.sort_by_key(|entry| entry.name != experiment);

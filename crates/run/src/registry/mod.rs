@@ -3,6 +3,7 @@
 mod checks;
 mod counterexample;
 mod lookup;
+mod own_projects;
 mod program;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod supervised;

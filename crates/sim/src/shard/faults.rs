@@ -125,9 +125,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             }
             Fault::Join { .. } if !meta.is(UP | CRASHED) => self.boot(time, index, Kind::Started),
             Fault::Pause { .. } | Fault::Resume { .. } if let Some(request) = self.freeze_request(fault) => {
-                if meta.is(UP) && !meta.is(STOPPING) {
-                    self.request(trigger, request);
-                }
+                let is_running = meta.is(UP) && !meta.is(STOPPING);
+                is_running.then(|| self.request(trigger, request));
             }
             Fault::Pause { .. } if meta.is(UP) && !meta.is(STOPPING) || !self.begun => {
                 self.backlogs.entry(index as u64).or_default().paused = true;

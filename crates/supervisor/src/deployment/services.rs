@@ -174,24 +174,32 @@ impl Deployment {
         if self.own_tests.compose_options.is_none() {
             return Vec::new();
         }
-        let [mut checked, mut listening, mut running, mut tested] = [const { Vec::new() }; 4];
+        let [mut checked, mut listening, mut running, mut tested, mut others] = [const { Vec::new() }; 5];
         for (number, host) in (1..).zip(&self.declared) {
             tested.extend(host.has_tests().then_some(&*host.name));
             match self.usual(number) {
-                usual if usual.runs_for.is_none() || host.may_die || !self.watches_health(parameters) => {}
+                _ if !host.is_under_test() || !self.watches_health(parameters) => {}
+                usual if usual.runs_for.is_none() || host.may_die => others.push(&*host.name),
                 _ if host.probing.is_some() && !host.role_check => checked.push(&*host.name),
                 usual if usual.ports.is_empty() => running.push(&*host.name),
                 _ => listening.push(&*host.name),
             }
         }
         let has_crashes = ["crashes", "power_cuts"].iter().any(|name| parameters.flag(name).unwrap_or(false));
+        let has_list = self.declared.iter().flat_map(|host| &host.requests).any(|it| it.get("list").is_some());
         let lines = [
             (!checked.is_empty(), format!("Healthy again after the faults: {}.", list(&checked))),
             (!listening.is_empty(), format!("Only seen to listen, for lack of a health check: {}.", list(&listening))),
             (!running.is_empty(), format!("Only seen to run, for lack of a health check: {}.", list(&running))),
+            (!others.is_empty(), format!("Not required to keep running: {}.", list(&others))),
             (!tested.is_empty(), format!("Your tests in {} passed after the faults.", list(&tested))),
             (!self.is_plain(), "The services' own assertions and test commands held.".into()),
-            (self.workload.is_some(), "Everything that was acknowledged appeared in the end.".into()),
+            (has_list, "Everything that was acknowledged was listed in the end, exactly once.".into()),
+            (
+                self.has_requests() && !has_list,
+                "Everything that was acknowledged could be fetched in the end; a `list` would also show doubles."
+                    .into(),
+            ),
             (
                 self.is_plain() && tested.is_empty(),
                 "None of your tests ran after a fault; name them with --test SERVICE.".into(),

@@ -16,6 +16,7 @@ use crate::{Supervised, lock};
 use script::Script;
 
 mod script;
+mod wording;
 
 /// The model of `http_client(..)`.
 pub(super) const OF_REQUESTS: &str = "set exactly-once";
@@ -121,7 +122,7 @@ impl Workload {
         let named = |(name, checker): &(String, Checker)| {
             let mut property = checker.property();
             property.name = crate::texts::intern(name).ok().filter(|name| !name.is_empty()).unwrap_or(property.name);
-            property
+            if self.is_of_requests { wording::of_requests(property) } else { property }
         };
         self.models.iter().map(named).chain(own)
     }

@@ -333,7 +333,13 @@ impl Supervised {
             let why = format!("never gets ready if the services start in this order: it {why}");
             return self.never_recover(cx, HEALTH, &why);
         }
-        let advice = format!("`rumormill debug FILE {} --strace` shows what it tried", self.name(cx.config));
+        let name = self.name(cx.config);
+        let advice = match cx.config.deployment.own_tests.compose_options {
+            Some(_) => format!(
+                "To see what it tried, use `rumormill run` with the same files, and then `rumormill debug latest {name} --strace`"
+            ),
+            None => format!("`rumormill debug FILE.star {name} --strace` shows what it tried"),
+        };
         self.refuse_soon(cx, &format!("never got ready: it {why}. {advice}"));
     }
 

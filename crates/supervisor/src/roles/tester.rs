@@ -31,6 +31,10 @@ const FIRST_PATIENCE: Duration = Duration::from_secs(600);
 /// A trial interrupts the tests at this many evenly spaced moments.
 const CUTS: u32 = 16;
 
+/// How often in a row tests that can repeat must pass after the faults. With a pool that has repaired only some of its
+/// connections, one pass can be luck.
+const PASSES: u32 = 3;
+
 /// How often tests that passed in the trial may fail after another start of the services.
 const EARLY_FAILURES_MAX: u32 = 5;
 
@@ -53,6 +57,8 @@ pub(crate) struct Tester {
     /// When the stage has begun, and how many of its runs have failed.
     since: Instant,
     failures: u32,
+    /// How many of its latest runs have passed in a row.
+    passes: u32,
     /// When the next run starts, or the running one is killed.
     due: Instant,
     running_since: Option<Instant>,
@@ -87,6 +93,7 @@ impl Tester {
         self.since = now;
         self.due = now;
         self.failures = 0;
+        self.passes = 0;
     }
 
     fn patience(&self) -> Duration {
@@ -201,6 +208,7 @@ impl Role for Tester {
         let now = cx.monotonic();
         let has_passed = matches!(end, JobEnd::Exited(0));
         self.failures += u32::from(!has_passed);
+        self.passes = if has_passed { self.passes + 1 } else { 0 };
         self.due = now + PAUSE_MIN.max((now - self.since) / RUNS_PER_DOUBLING);
         if cx.config.is_trial {
             if has_passed && matches!(self.stage, Stage::Before | Stage::Again) {
@@ -209,7 +217,7 @@ impl Role for Tester {
             return self.end_in_trial(now, has_passed);
         }
         // Later attempts of other tests may only trip over the first.
-        if self.failures == 1 || self.suite.repeats == Repeats::Freely {
+        if !has_passed && (self.failures == 1 || self.suite.repeats == Repeats::Freely) {
             let how = if let JobEnd::Interrupted = end { "did not end".into() } else { end.to_string() };
             self.complaint = format!("{} {how}{}", job_of(host, cx), self.output.describe());
         }
@@ -226,11 +234,14 @@ impl Role for Tester {
             Stage::Before if self.failures >= EARLY_FAILURES_MAX => {
                 self.fail(host, cx, "fail if the services start in this order");
             }
+            Stage::After if has_passed && self.suite.repeats == Repeats::Freely && self.passes < PASSES => {
+                self.due = now + cx.config.stay / PASSES;
+            }
             Stage::After if has_passed => {
                 host.publish_standing(cx, ANY_CHECK, Standing::Satisfied);
                 self.stage = Stage::Over;
             }
-            Stage::After if is_late => self.fail(host, cx, "no longer pass, although all faults have ended"),
+            Stage::After if is_late => self.fail(host, cx, "no longer pass reliably, although all faults have ended"),
             Stage::After => self.due = now + PAUSE_MIN.max((now - self.since) / 2),
             _ => {}
         }

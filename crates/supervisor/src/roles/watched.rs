@@ -8,13 +8,13 @@ mod check;
 use rumormill_core::assertions::{ANY_CHECK, Standing};
 use rumormill_core::escape::without_colours;
 use rumormill_core::facts::health::{HEALTH, Health};
-
 use rumormill_core::secrets::mask;
 use rumormill_core::{Duration, Instant};
 use rumormill_kernel::linux::JOB_STREAMS;
 
 use super::{Cx, Next, Role, Start};
 use crate::deployment::declared::Ready;
+use crate::deployment::policy::Restart;
 use crate::machine::job::{JobEnd, Purpose};
 use crate::{Supervised, Timer, lock};
 use check::Check;
@@ -173,7 +173,10 @@ impl Watched {
         let is_in_loop = self.failed_after.is_some() && cx.monotonic() - host.started_at < STAY_UP_MAX;
         let mut why = match ailment {
             Ailment::Exited if !host.spec(cx.config).policy.restarts(host.fate) => {
-                format!("it {state}, and no `restart` policy starts it again")
+                match host.spec(cx.config).policy.restart {
+                    Restart::No => format!("it {state}, and no `restart` policy starts it again"),
+                    _ => format!("it {state}, which its `restart` policy does not cover"),
+                }
             }
             _ if ailment == Ailment::Exited || is_in_loop => format!("{after}, it still exits after each restart"),
             _ if self.relapses > 1 => format!("{after}, its process runs, but again and again it {state}"),
