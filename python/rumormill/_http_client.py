@@ -234,6 +234,7 @@ class Client:
         self.missing: set[int] = set()
         self.missing_since = 0.0
         self.progressed_at = 0.0
+        self.looked_at = 0.0
 
     def create(self, number: int) -> Reply:
         """Repeats the same request after an error that may pass, as a real client would."""
@@ -297,7 +298,7 @@ class Client:
         found = set(filter(self.fetch, sorted(self.missing))) if is_waiting else set()
         counts = None if is_waiting and found != self.missing else self.count()
         missing = self.missing - found if counts is None else set(self.acknowledged) - set(counts)
-        now = time.monotonic()
+        now = self.looked_at = time.monotonic()
         if not self.missing:
             self.missing_since = now
         if not self.missing or self.missing - missing:
@@ -307,13 +308,17 @@ class Client:
 
     def read(self, within: float | None) -> list[int] | None:
         """Returns the ids, or `None` while acknowledged ones may yet appear. The simulator then asks again."""
+        now = time.monotonic()
+        # The last tenth of the time is for this answer to arrive.
+        is_time_up = within is not None and bool(self.missing) and now - self.missing_since >= 0.9 * within
+        # Each look costs real time, so they grow rarer.
+        if self.missing and not is_time_up and now - self.looked_at < (now - self.missing_since) / 3:
+            return None
         counts = self.look()
         if self.missing:
-            now = time.monotonic()
-            # The rest of the time is for this answer to arrive.
-            if within is None or now - self.missing_since < 0.9 * within:
+            if within is None or not is_time_up:
                 return None
-            if now - self.progressed_at < within / 3:
+            if self.looked_at - self.progressed_at < within / 3:
                 raise Mistake(f"acknowledged ids are still appearing after {within:.0f} s; raise --within")
         counts = self.count() if counts is None else counts
         # A record that arrives between two pages pushes another onto both.
