@@ -154,15 +154,17 @@ fn all_missing_images_are_listed_and_podmans_are_found() {
 #[test]
 fn the_kernel_of_a_frozen_service_still_answers() {
     let project = project();
-    let file = "services:
-  db: {image: 'a:1', command: nc -ll -p 1 -e cat, healthcheck: {test: 'true'}}
-  api: {image: 'a:1', command: [sh, -c, 'while sleep 2; do nc -w 1 db 1 -e busybox true && echo connects; done']}
-  clock: {image: 'a:1', command: [sh, -c, 'while sleep 2; do echo ticks; done']}";
+    let file = "x-all: &all {image: 'a:1', healthcheck: {test: 'true', interval: 5s}}
+services:
+  db: {<<: *all, command: nc -ll -p 1 -e cat}
+  api: {<<: *all, command: [sh, -c, 'while sleep 1; do nc -w 1 db 1 -e busybox true && echo connects; done']}";
     project.write("compose.yaml", file);
-    let count = |fault: &str, line: &str| {
-        project.run(&format!("run compose.yaml --stay 1s --fault '{fault} for 20s'")).expect(0);
-        project.log("latest").iter().filter(|logged| *logged == line).count()
+    let during = |fault: &str| {
+        project.run(&format!("run compose.yaml --stay 1s --fault '{fault} for 3s'")).expect(0);
+        let log = project.run("logs latest").expect(0).out;
+        log.split(" fault ").nth(1).unwrap().to_owned()
     };
-    assert!(count("freeze db", "api: connects") > count("cut off db", "api: connects") + 5);
-    assert!(count("freeze clock", "clock: ticks") + 5 < count("cut off clock", "clock: ticks"));
+    assert!(during("freeze db").contains("| connects"));
+    assert!(!during("freeze api").contains("| connects"));
+    assert!(!during("cut off db").contains("| connects"));
 }

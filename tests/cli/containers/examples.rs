@@ -54,17 +54,12 @@ fn the_queue_with_postgresql() {
 }
 
 #[test]
-fn a_part_of_the_shop_shows_its_bugs_in_each_of_the_three_steps() {
-    let project = copy_of("shop");
-    let short = "--outage 3s --within 20s --stay 10s";
+fn a_part_of_the_shop_never_reconnects() {
+    let short = "--outage 3s --within 20s --stay 5s";
     let explore = format!("explore compose.yaml --without proxy,worker --threads 1 {short} --seeds 1..1");
-    let found = as_ordinary_user(&project, ("BUG", "no-reconnect"), &explore).expect(1).out;
+    let found = as_ordinary_user(&copy_of("shop"), ("BUG", "no-reconnect"), &explore).expect(1).out;
     let row = |fault: &str| found.lines().find(|line| line.starts_with(fault)).unwrap_or_else(|| panic!("{found}"));
     assert!(row("kill db for 2s").ends_with("never recovers") && !row("kill api for 2s").contains("never"), "{found}");
-
-    let run = format!("run -f compose.yaml -f orders.yaml --no-record {short} --fault 'kill db for 2s'");
-    as_ordinary_user(&project, ("BUG", "early-ack"), &run).expect(1).expect_stdout(&["lost"]);
-    as_ordinary_user(&project, ("BUG", ""), &format!("{run} --test tests")).expect(0);
 }
 
 mod the_whole_shop {

@@ -28,6 +28,10 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
         failure = failure.or(part.failure);
         table = table.or(part.table);
     }
+    // A whole table has had each kind of fault, whatever the seeds have drawn.
+    if table.as_ref().is_some_and(Table::has_faults) && !search.opening.shares_time {
+        witnessed.faults.clear();
+    }
     let all = search.subject.names();
     let recovers = Some(RECOVERS).filter(|name| witnessed.is_known(name) && !all.contains(name));
     (summary.properties, summary.vacuous) =
