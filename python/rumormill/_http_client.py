@@ -30,7 +30,7 @@ PAGES_MAX = 1000
 
 # More than a run creates by default, so that a list which stops at some length is noticed before it is blamed.
 REHEARSED_IDS = 200
-REHEARSAL_PATIENCE_SECONDS = 180
+REHEARSAL_TIMEOUT_SECONDS = 180
 
 # For each placeholder: how an element's number is written, and the expression that finds it again.
 ID_FORMS = {
@@ -367,7 +367,7 @@ class Client:
 
 def rehearse(client: Client) -> None:
     """Raises `Mistake` or `Unanswered` unless the requests work without faults."""
-    deadline = time.monotonic() + REHEARSAL_PATIENCE_SECONDS
+    deadline = time.monotonic() + REHEARSAL_TIMEOUT_SECONDS
     # A service may be ready some time after its health check says so. Reading does no harm, and so can be repeated.
     while True:
         try:
@@ -394,7 +394,7 @@ def rehearse(client: Client) -> None:
         client.look()
         if not client.missing:
             return
-        if time.monotonic() - client.progressed_at > REHEARSAL_PATIENCE_SECONDS:
+        if time.monotonic() - client.progressed_at > REHEARSAL_TIMEOUT_SECONDS:
             raise Mistake(describe_missing(client))
         time.sleep(2 + (time.monotonic() - client.missing_since) / 4)
 

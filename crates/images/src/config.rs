@@ -37,7 +37,7 @@ pub struct HealthCheck {
 /// Which failures of a [`HealthCheck`] do not count.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct HealthPatience {
+pub struct HealthTolerance {
     /// The number of failures in a row that make a container unhealthy.
     pub retries: Option<u32>,
     /// The time that a container has for its start.

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::tree::Tree;
-use crate::{Config, Entry, Fifo, HealthPatience, Kind};
+use crate::{Config, Entry, Fifo, HealthTolerance, Kind};
 
 /// The files and the configuration of an image. Its cache cannot be cleared while it exists.
 pub struct Image {
@@ -16,7 +16,7 @@ pub struct Image {
     /// How the image asks to be run.
     pub config: Config,
     /// The further settings of its health check.
-    pub health_patience: HealthPatience,
+    pub health_tolerance: HealthTolerance,
     /// Its named pipes, in a fixed order. They are not among its [entries](Image::entry).
     pub fifos: Vec<Fifo>,
     pub(crate) tree: Tree,

@@ -14,7 +14,7 @@ mod tree;
 #[cfg(feature = "unpack")]
 mod unpack;
 
-pub use config::{Config, HealthCheck, HealthPatience};
+pub use config::{Config, HealthCheck, HealthTolerance};
 pub use image::Image;
 pub use missing::Missing;
 pub use tree::{Entry, Fifo, Kind};

@@ -9,13 +9,13 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::digest::Digest;
 use super::{damaged, limits};
-use crate::{Config, HealthCheck, HealthPatience};
+use crate::{Config, HealthCheck, HealthTolerance};
 
 pub const PLATFORM: &str = "linux/amd64";
 
 pub struct Configuration {
     pub config: Config,
-    pub health_patience: HealthPatience,
+    pub health_tolerance: HealthTolerance,
     /// The digests of the uncompressed layers, lowest first.
     pub layers: Vec<Digest>,
 }
@@ -65,8 +65,8 @@ fn duration(nanoseconds: Option<u64>) -> Option<Duration> {
 }
 
 impl Check {
-    fn patience(&self) -> HealthPatience {
-        HealthPatience {
+    fn tolerance(&self) -> HealthTolerance {
+        HealthTolerance {
             retries: self.retries.filter(|&it| it > 0).map(|it| it.try_into().unwrap_or(u32::MAX)),
             start_period: duration(self.start_period),
             start_interval: duration(self.start_interval),
@@ -93,7 +93,7 @@ impl Configuration {
         let layers = document.rootfs.diff_ids.unwrap_or_default();
         limits::LAYERS.check(layers.len() as u64)?;
         let defaults = document.config.unwrap_or_default();
-        let health_patience = defaults.healthcheck.as_ref().map(Check::patience).unwrap_or_default();
+        let health_tolerance = defaults.healthcheck.as_ref().map(Check::tolerance).unwrap_or_default();
         let config = Config {
             entrypoint: defaults.entrypoint.unwrap_or_default(),
             command: defaults.cmd.unwrap_or_default(),
@@ -104,7 +104,7 @@ impl Configuration {
             stop_signal: defaults.stop_signal.unwrap_or_default(),
             health_check: defaults.healthcheck.and_then(|check| health_check(check, defaults.shell)),
         };
-        Ok(Self { config, health_patience, layers })
+        Ok(Self { config, health_tolerance, layers })
     }
 }
 

@@ -152,11 +152,11 @@ impl Store {
         }
         let configuration = Configuration::parse(&self.configuration(digest)?)?;
         let Merged { tree, paths, fifos, .. } = merge(&self.layer_folders(&configuration), &folder)?;
-        let Configuration { config, health_patience, .. } = configuration;
+        let Configuration { config, health_tolerance, .. } = configuration;
         let image = Arc::new(Image {
             digest: digest.to_string(),
             config,
-            health_patience,
+            health_tolerance,
             fifos,
             tree,
             paths,

@@ -54,17 +54,17 @@ impl HealthCheck {
     pub fn complete(self, image: Option<&Image>, may_exit: bool) -> Option<(Vec<String>, Probing)> {
         let of_image = image.and_then(|image| image.config.health_check.clone()).unwrap_or_default();
         let command = Some(self.command.unwrap_or(of_image.command)).filter(|command| !command.is_empty())?;
-        let patience = image.map(|image| image.health_patience).unwrap_or_default();
+        let tolerance = image.map(|image| image.health_tolerance).unwrap_or_default();
         let probing = Probing {
             interval: self.interval.or(of_image.interval).unwrap_or(INTERVAL).clamp(TIME_MIN, TIME_MAX),
             timeout: self.timeout.or(of_image.timeout).unwrap_or(TIMEOUT).min(TIME_MAX),
-            start_period: self.start_period.or(patience.start_period).unwrap_or_default().min(TIME_MAX),
+            start_period: self.start_period.or(tolerance.start_period).unwrap_or_default().min(TIME_MAX),
             start_interval: self
                 .start_interval
-                .or(patience.start_interval)
+                .or(tolerance.start_interval)
                 .unwrap_or(START_INTERVAL)
                 .clamp(TIME_MIN, TIME_MAX),
-            retries: if self.retries == 0 { patience.retries.unwrap_or(RETRIES) } else { self.retries },
+            retries: if self.retries == 0 { tolerance.retries.unwrap_or(RETRIES) } else { self.retries },
             may_exit,
         };
         Some((command, probing))

@@ -22,7 +22,7 @@ use crate::{Seen, Supervised};
 const LIMITS: [(u32, u64); 2] = [(60, 20_000), (600, 2_000)];
 
 /// It waits this many seconds for what a service has yet to show. That is longer than any row of the table.
-const PATIENCE: u32 = 190;
+const TIMEOUT: u32 = 190;
 
 /// What happens within this many seconds belongs to a service's start, for which the faults wait.
 const START: u32 = 120;
@@ -158,7 +158,7 @@ impl Deployment {
     fn try_services(self: &Arc<Self>) -> (Seen, Trial) {
         let mut seen = Seen::default();
         let mut trial = Trial::default();
-        let start_max = PATIENCE + self.start_allowance().as_secs().min(SECONDS_MAX.into()) as u32;
+        let start_max = TIMEOUT + self.start_allowance().as_secs().min(SECONDS_MAX.into()) as u32;
         self.run_calmly(|second, events, hosts| {
             if hosts.iter().all(|host| !host.is_awaited()) {
                 trial.ready_after.get_or_insert(second);
@@ -184,7 +184,7 @@ impl Deployment {
             match trial.ready_after {
                 None => second < start_max,
                 Some(_) if self.has_templates() && seen.has_reported_setup => false,
-                Some(_) if (is_unclear || self.has_templates()) && since_ready < PATIENCE => true,
+                Some(_) if (is_unclear || self.has_templates()) && since_ready < TIMEOUT => true,
                 Some(_) => LIMITS.iter().any(|&(seconds, most)| since_ready < seconds && events <= most),
             }
         });
@@ -196,7 +196,7 @@ impl Deployment {
         let mut found = vec![None; testers.len()];
         self.run_calmly(|second, _, hosts| {
             found = testers.iter().map(|(index, _)| hosts.get(*index)?.role::<Tester>()?.finding()).collect();
-            let is_early = trial.ready_after.is_some_and(|seconds| second < seconds.saturating_add(PATIENCE));
+            let is_early = trial.ready_after.is_some_and(|seconds| second < seconds.saturating_add(TIMEOUT));
             found.iter().any(Option::is_none) && (is_early || hosts.iter().all(|host| !host.is_awaited()))
         });
         for ((_, host), suite) in testers.iter().zip(found) {

@@ -28,7 +28,7 @@ const CLIENT_START_MAX: Duration = Duration::from_secs(3);
 const LATENESS: Duration = Duration::from_secs(10);
 
 /// How much longer than in the trial a service may take to get ready.
-const START_PATIENCE: Duration = Duration::from_secs(180);
+const EXTRA_START_TIME: Duration = Duration::from_secs(180);
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 enum Phase {
@@ -151,7 +151,7 @@ impl Supervised {
         let usual = deployment.usual(self.number);
         let is_service =
             usual.runs_for.is_some() || usual.is_task && !deployment.looks_like_test(deployment.declared(self.number));
-        let time = Duration::from_secs(seconds.into()) + START_PATIENCE + deployment.turn_to_fail(self.number, false);
+        let time = Duration::from_secs(seconds.into()) + EXTRA_START_TIME + deployment.turn_to_fail(self.number, false);
         is_service.then(|| Instant::ZERO + time)
     }
 

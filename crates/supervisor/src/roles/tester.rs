@@ -25,8 +25,8 @@ const PAUSE_MIN: Duration = Duration::from_secs(2);
 const RUNS_PER_DOUBLING: u32 = 4;
 
 /// Tests hang if they take this much longer than three times their usual time.
-const PATIENCE: Duration = Duration::from_secs(60);
-const FIRST_PATIENCE: Duration = Duration::from_secs(600);
+const EXTRA_TIME: Duration = Duration::from_secs(60);
+const FIRST_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A trial interrupts the tests at this many evenly spaced moments.
 const CUTS: u32 = 16;
@@ -96,12 +96,12 @@ impl Tester {
         self.passes = 0;
     }
 
-    fn patience(&self) -> Duration {
+    fn timeout(&self) -> Duration {
         let usual = Duration::from_millis(self.suite.milliseconds.into());
         match self.stage {
             Stage::Cut(number) => usual * number / (CUTS + 1),
-            _ if self.suite.repeats == Repeats::Never => FIRST_PATIENCE,
-            _ => 3 * usual + PATIENCE,
+            _ if self.suite.repeats == Repeats::Never => FIRST_TIMEOUT,
+            _ => 3 * usual + EXTRA_TIME,
         }
     }
 
@@ -179,7 +179,7 @@ impl Role for Tester {
             } else if self.may_start(host, cx) {
                 *lock(&cx.config.tester) = Some(host.number);
                 self.running_since = Some(now);
-                self.due = now + self.patience();
+                self.due = now + self.timeout();
                 self.output = Tail::default();
                 if self.stage == Stage::Before {
                     cx.publish(READY, 0, format_args!("{} has not finished its tests", host.name(cx.config)));
