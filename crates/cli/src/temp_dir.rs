@@ -1,5 +1,6 @@
 //! Temporary directories. A killed process leaves its directory behind; the next process removes it.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io, process};
 
@@ -36,7 +37,7 @@ impl Folder {
 }
 
 fn in_place(place: &Path, of: &str) -> io::Result<TempDir> {
-    let prefix = format!("rumormill-{of}-");
+    let prefix = prefix_of(of, pid_namespace());
     for entry in fs::read_dir(place).into_iter().flatten().flatten() {
         let name = entry.file_name();
         let owner = name.to_str().and_then(|name| name.strip_prefix(&prefix)?.split_once('-')?.0.parse().ok());
@@ -46,6 +47,15 @@ fn in_place(place: &Path, of: &str) -> io::Result<TempDir> {
         }
     }
     tempfile::Builder::new().prefix(&format!("{prefix}{}-", process::id())).tempdir_in(place)
+}
+
+/// A process id means something only in its PID namespace, and several of those may share the temporary directory.
+fn prefix_of(of: &str, namespace: u64) -> String {
+    format!("rumormill-{of}-ns{namespace}-")
+}
+
+fn pid_namespace() -> u64 {
+    fs::metadata("/proc/self/ns/pid").map_or(0, |namespace| namespace.ino())
 }
 
 fn is_alive(pid: i32) -> bool {
@@ -62,14 +72,17 @@ mod tests {
         let mut gone = process::Command::new("true").spawn().unwrap();
         gone.wait().unwrap();
         let here = in_place(place.path(), "ring").unwrap();
-        let left = |of: &str, pid: u32| {
-            let path = place.path().join(format!("rumormill-{of}-{pid}-Ab12"));
+        let left = |of: &str, namespace: u64, pid: u32| {
+            let path = place.path().join(format!("{}{pid}-Ab12", prefix_of(of, namespace)));
             fs::create_dir_all(path.join("node")).unwrap();
             path
         };
-        let kept = [left("store", gone.id()), left("ring", 1), place.path().join("rumormill-ring-x")];
-        fs::create_dir(&kept[2]).unwrap();
-        let dead = left("ring", gone.id());
+        let ours = pid_namespace();
+        let of_other_namespace = left("ring", ours + 1, gone.id());
+        let foreign = place.path().join("rumormill-ring-x");
+        fs::create_dir(&foreign).unwrap();
+        let kept = [left("store", ours, gone.id()), left("ring", ours, 1), of_other_namespace, foreign];
+        let dead = left("ring", ours, gone.id());
         let next = in_place(place.path(), "ring").unwrap();
         assert!(!dead.exists() && kept.iter().all(|path| path.exists()));
         assert!(here.path().exists() && next.path().exists());
