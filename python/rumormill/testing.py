@@ -17,6 +17,9 @@ from typing import Any
 
 __all__ = ["explore", "prove", "run"]
 
+# With one of these options, `run` is not asked for the saved run.
+_OF_ONE_RUN = {"as", "peers_per_process", "seed", "speed", "steps"}
+
 
 def explore(experiment: str | os.PathLike[str], seeds: range = range(1, 101), **options: object) -> dict[str, Any]:
     """Searches the seeds for a failure, and returns the JSON summary.
@@ -30,13 +33,8 @@ def explore(experiment: str | os.PathLike[str], seeds: range = range(1, 101), **
         raise ValueError("seeds must be a range with step 1 that is not empty")
     found, passed = _command("explore", experiment, {"seeds": f"{seeds[0]}..{seeds[-1]}", **options})
     if failure := found["failure"]:
-        why = _reason(failure["outcome"], [failure["violation"]], failure["error"])
-        branch = "" if failure.get("branched_at_s") is None else ", in a branch"
-        lines = [
-            f"seed {failure['seed']}{branch}: {why}",
-            *failure["explanation"],
-            f"To keep it as a test: {failure['test']}",
-        ]
+        steps = failure["explanation"] if os.environ.get("RUMORMILL_STEPS", "0") not in ("", "0") else []
+        lines = [*failure["screen"], *steps, "", f"To keep it as a test: {failure['test']}"]
         raise AssertionError("\n".join(lines))
     if differing := found["nondeterminism"]:
         raise AssertionError(f"seed {differing['seed']}: {differing['text']}")
@@ -71,7 +69,11 @@ def prove(
 
 
 def run(experiment: str | os.PathLike[str], **options: object) -> dict[str, Any]:
-    """Runs one seed, such as a saved failure. Raises AssertionError unless it completes, or returns the JSON report."""
+    """Runs one seed, such as a saved failure. Raises AssertionError unless it completes, or returns the JSON report.
+
+    A saved failure can pass by its timing alone, so it is then verified: runs with other timings must pass too. The
+    report has that verdict under "verification".
+    """
     __tracebackhide__ = True
     report, passed = _command("run", experiment, options, "--no-record")
     if why := report.get("inconclusive"):
@@ -80,6 +82,11 @@ def run(experiment: str | os.PathLike[str], **options: object) -> dict[str, Any]
         raise AssertionError(
             f"seed {report['seed']}: {_reason(report['outcome'], report['violations'], report['error'])}"
         )
+    if report.get("no_longer_fails") is not None and not _OF_ONE_RUN & options.keys():
+        verdict = report["verification"] = _command("verify", experiment, options)[0]["failures"][0]
+        if verdict["screen"]:
+            raise AssertionError("\n".join([verdict["text"], *verdict["screen"]]))
+        print(f"The saved failure with seed {report['seed']}: {verdict['text']}.")
     return report
 
 

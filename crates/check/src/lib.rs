@@ -16,6 +16,7 @@ mod no_creation;
 mod targets_met;
 #[cfg(test)]
 mod tests;
+mod wording;
 pub mod workload;
 
 pub use checker::TraceChecker;
@@ -23,6 +24,8 @@ pub use general::{RUNTIME_PROPERTIES, general};
 pub use inactive_while_down::NobodyActsWhileDown;
 pub use no_creation::{DeliveredWasSent, PENDING_MAX, SENT_MAX};
 pub use targets_met::DoneMeansTargetsMet;
+#[doc(hidden)]
+pub use wording::plain_words;
 
 /// The former name of [`TraceChecker`].
 #[deprecated(note = "renamed to `TraceChecker`")]

@@ -52,7 +52,7 @@ impl Run for BranchArgs {
         let resolved = workbench.branch(recorded.file(), at, &change)?;
         let record = (!self.no_record).then(|| context.folders.runs.clone());
         let order = Order { record, ..resolved.order };
-        run::run_and_report(Resolved { order, ..resolved }, workbench, self.json)
+        run::run_and_report(Resolved { order, ..resolved }, workbench, self.json, false)
     }
 }
 

@@ -12,7 +12,7 @@ use rumormill_run::Registry;
 use crate::{Command, CommandResult, Context, Exit, Failure, Folders, Run, command::parsed, serve::LabArgs};
 use crate::{
     branch, check, cluster, compare, debug, doctor, explore, help, images, list, maelstrom, new, options, output,
-    recorded, reproduce, run, unknown,
+    recorded, reproduce, run, unknown, verify,
 };
 
 /// Rumormill finds bugs in distributed systems. It runs yours in a deterministic simulator under crashes, partitions
@@ -47,6 +47,9 @@ const BUILT_IN: &[(&str, &[(&str, Command)])] = &[
             ("new", Command::new::<new::NewArgs>()),
             ("explore", Command::new::<explore::ExploreArgs>()),
             ("run", Command::new::<run::RunArgs>()),
+            ("verify", Command::new::<verify::VerifyArgs>()),
+            #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+            ("pack", Command::new::<crate::pack::PackArgs>()),
             ("maelstrom", Command::new::<maelstrom::Maelstrom>()),
             ("check", Command::new::<check::CheckArgs>()),
         ],
@@ -127,6 +130,11 @@ pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
     let hides_folders = is_command && (group(first) == OF_SYSTEMS || WITHOUT_FOLDERS.contains(&first));
     let table = if hides_folders { help::without_folders(table) } else { table };
     let is_maelstrom = first == "maelstrom";
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    let arguments = match crate::pack::unpack_arguments(first, arguments.clone()) {
+        Ok(unpacked) => unpacked,
+        Err(problem) => return exit(Err(problem.into())),
+    };
     let arguments = options::rewrite(arguments.clone(), &table, &gallery);
     let for_help = arguments.iter().any(help::is_request).then(|| table.clone());
     let mut table = if for_help.is_some() { help::with_groups(table, group) } else { table };

@@ -9,14 +9,14 @@ use serde_json::json;
 use super::bar::Bar;
 use super::exit::INCONCLUSIVE;
 use super::interrupt::Interrupt;
-use super::search_report::{print_saved, print_unsaved};
+use super::search_report::{next, print_unsaved};
 use super::{CommandResult, Exit, JsonArgs, output, size};
 
 #[derive(clap::Args)]
 #[command(next_help_heading = "Exhaustive check")]
 pub(crate) struct ExhaustiveArgs {
     /// Check every order of events of a few peers, raising the budgets until the time budget ends [default: 30s]
-    #[arg(long, conflicts_with_all = ["seeds", "no_guidance", "keep_going", "on", "shard", "report"])]
+    #[arg(long, conflicts_with_all = ["seeds", "no_guidance", "keep_going", "on", "shard", "report", "junit", "accept", "previous"])]
     pub(crate) exhaustive: bool,
     /// Check exactly these budgets, as in timeouts=2,crashes=1,duplicates=1,operations=3; the others are 0
     #[arg(long, value_name = "KIND=N,...", requires = "exhaustive")]
@@ -51,6 +51,7 @@ impl ExhaustiveArgs {
         order: &Order,
         (search, time_budget): (&Search<'_>, Option<Duration>),
         json: JsonArgs,
+        shows_steps: bool,
     ) -> CommandResult {
         let (interrupt, bar) = (Interrupt::listen(), Bar::new());
         let began = std::sync::Mutex::new((Budgets::default(), Instant::now()));
@@ -82,8 +83,10 @@ impl ExhaustiveArgs {
             document["text"] = text.into();
             output::json(&document);
         } else {
+            let steps = verdict.counterexample.iter().filter(|_| shows_steps);
+            steps.for_each(|found| output::line(&(found.explanation.join("\n") + "\n")));
             text.lines().for_each(output::line);
-            saved.iter().for_each(|(file, test)| print_saved(file, test));
+            saved.iter().for_each(|(file, test)| next::print(&next::of_saved(file, test)));
         }
         unsaved.iter().for_each(|problem| print_unsaved(problem));
         Ok(match verdict.violation {

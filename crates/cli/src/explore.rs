@@ -6,11 +6,11 @@ use rumormill_run::cluster::Work;
 use rumormill_run::{Effort, Order, Search, Workbench};
 
 use super::args::{Choice, JsonArgs, Seeds, positive_duration, seed_range, seeds, threads};
-use super::cluster::{self, args::ClusterArgs, args::ReportArgs, args::report_file};
+use super::cluster::{self, args::ClusterArgs, args::FindingArgs, args::ReportArgs};
 use super::exhaustive::ExhaustiveArgs;
 use super::interrupt::Interrupt;
 use super::run::{chosen, print_notes};
-use super::search_report::{Reporter, RowCommand, SearchBar};
+use super::search_report::{Reporter, RowCommand, SearchBar, previous_findings};
 use super::{CommandResult, Context, Run};
 
 /// Search many seeds for a bug, then shrink, explain and save the failure
@@ -25,6 +25,7 @@ Examples:
   rumormill explore compose.yaml --report report.html
   rumormill explore raft --bug always-truncates
   rumormill explore flood-faults --seeds 1..1000
+  rumormill explore mine.star --time-budget 6h --keep-going --report night.html --junit night.xml
   rumormill explore flood-faults --seeds 1..100 --anti-entropy no
   rumormill explore flood-faults --seeds 1..1000000 --keep-going --on slurm
   rumormill explore mine.py --peers 3 --exhaustive")]
@@ -39,6 +40,7 @@ pub(crate) struct ExploreArgs {
 
 /// The options of a search.
 #[derive(clap::Args)]
+#[command(group(clap::ArgGroup::new("files").args(["report", "junit", "previous"]).multiple(true).conflicts_with_all(["shard", "detach"])))]
 pub(crate) struct SearchArgs {
     /// The seeds to try, as in 1..1000 (inclusive) [default: 1..100, or as many as the time budget allows]
     #[arg(long, value_name = "FIRST..LAST", value_parser = seeds)]
@@ -55,10 +57,9 @@ pub(crate) struct SearchArgs {
     /// The folder in which a failing run is saved as an experiment
     #[arg(long, value_name = "DIR", default_value = "failures")]
     failures: PathBuf,
-    /// Also write the result to this file, as a self-contained HTML page
-    #[arg(long, value_name = "FILE", value_parser = report_file, conflicts_with_all = ["shard", "detach"])]
-    report: Option<PathBuf>,
-    /// Try all seeds, also after a failure, and group the failures by cause; implies --no-guidance
+    #[command(flatten)]
+    findings: FindingArgs,
+    /// Go on after a failure, group the failures by cause, and shrink one of each
     #[arg(long)]
     keep_going: bool,
     /// Start whole programs anew in each run, without cached activations or snapshots; the result is the same
@@ -79,11 +80,11 @@ impl Run for ExploreArgs {
         if !self.exhaustive.exhaustive {
             return self.search.run(&workbench, &order, self.choice.threads);
         }
-        let SearchArgs { seed, time_budget, failures, json, .. } = self.search;
+        let SearchArgs { seed, time_budget, failures, json, findings, .. } = self.search;
         workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
         let (seed, threads) = (seed.unwrap_or(1), threads(self.choice.threads));
         let search = Search { seeds: seed..=seed, threads, folder: &failures, all: false };
-        self.exhaustive.run(&workbench, &order, (&search, time_budget), json)
+        self.exhaustive.run(&workbench, &order, (&search, time_budget), json, findings.steps)
     }
 }
 
@@ -108,23 +109,24 @@ impl SearchArgs {
             order.values.entry("table".into()).or_insert(false.into());
         }
         let report =
-            ReportArgs { failures: self.failures.clone(), csv: None, report: self.report.clone(), json: self.json };
+            ReportArgs { failures: self.failures.clone(), csv: None, findings: self.findings.clone(), json: self.json };
+        let all = self.keep_going || !self.findings.accept.is_empty();
+        let previous = previous_findings(&self.findings)?;
         if self.is_sharded() {
-            let work =
-                Work::Explore { is_guided: !self.no_guidance, all: self.keep_going, time_budget: self.time_budget };
+            let work = Work::Explore { is_guided: !self.no_guidance, all, time_budget: self.time_budget };
             let job = workbench.job(order, first..=last, work)?;
             return cluster::run(job, &self.cluster, thread_count, &report, workbench);
         }
         let interrupt = Interrupt::listen();
         let bar = SearchBar::new((last - first).saturating_add(1), self.time_budget);
         let threads = threads(thread_count);
-        let search = Search { seeds: first..=last, threads, folder: &self.failures, all: self.keep_going };
+        let search = Search { seeds: first..=last, threads, folder: &self.failures, all };
         let mut effort = Effort::default();
         (effort.time_budget, effort.is_guided) = (self.time_budget, !self.no_guidance);
         let found = workbench.search(order, &search, effort, |step| bar.show(step), interrupt.flag());
         bar.clear();
         let title = experiment.as_ref().map_or(&order.experiment, |it| &it.title);
         let command = RowCommand::new(&workbench.gallery);
-        Reporter { title, command, args: &report, workbench, interrupt: &interrupt }.report(&found?)
+        Reporter { title, command, args: &report, previous, workbench, interrupt: &interrupt }.report(&found?)
     }
 }

@@ -48,6 +48,8 @@ pub mod new;
 pub mod node;
 mod options;
 pub mod output;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod pack;
 pub mod parent;
 mod recorded;
 pub mod reproduce;
@@ -60,6 +62,7 @@ mod sweep;
 pub mod temp_dir;
 pub mod token;
 mod unknown;
+mod verify;
 mod ways_in;
 
 pub use args::{Folders, JsonArgs};

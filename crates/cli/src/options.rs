@@ -10,27 +10,32 @@ use rumormill_experiment::{Gallery, Problem, Problems, did_you_mean};
 use crate::{Failure, explore::ExploreArgs, run::RunArgs};
 
 /// The subcommands that accept experiment parameters.
-pub(crate) const WITH_PARAMETERS: [&str; 2] = ["run", "explore"];
+pub(crate) const WITH_PARAMETERS: [&str; 3] = ["run", "explore", "verify"];
 
 /// Options added after the first release. Without `--on`, an experiment parameter of the same name shadows them.
-const NEWER: [&str; 17] = [
+const NEWER: [&str; 22] = [
+    "accept",
     "account",
     "budgets",
     "detach",
     "exhaustive",
     "hosts",
     "job-time",
+    "junit",
     "keep-going",
     "memory-limit",
     "on",
     "partition",
+    "previous",
     "remote-binary",
     "remote-python",
     "report",
     "shard",
     "shards",
     "slurm-option",
+    "steps",
     "symmetry",
+    "verbose",
 ];
 
 /// Returns the options in `words` that were added after the first release and are shadowed by an experiment parameter.

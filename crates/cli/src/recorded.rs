@@ -53,7 +53,7 @@ impl Run for ShowArgs {
         messages(&summary);
         targets(&summary);
         print_highlights(&summary, &Logs::host_names(&recorded));
-        recorded.explanation().iter().for_each(run::print_explanation);
+        recorded.explanation().iter().for_each(|it| run::print_explanation(it, file, true));
         recorded.damage().iter().for_each(|damage| output::note(&format!("{}: {}", damage.file, damage.why)));
         summary.notes.iter().for_each(|note| output::note(note));
         Ok(Exit::Success)
@@ -158,7 +158,7 @@ fn print_highlights(summary: &Summary, names: &Names) {
 /// Replay a saved failure or a recorded simulation, and explain it
 #[derive(clap::Parser)]
 #[command(after_help = "\
-For a saved failure, the exit code is 1 while it still fails, and 0 once it passes.
+For a saved failure, the exit code is 1 while it still fails, and 0 if it passes; `rumormill verify` tests a fix.
 For a recorded run, it is 0 when the replay is identical, and 1 when it differs.
 
 Examples:
@@ -188,7 +188,7 @@ impl ReplayArgs {
         let exit = ended.print(self.json, &interrupt);
         if matches!(exit, Exit::Failed) && !self.json.json {
             let explanation = workbench.explain(&ended.file, &|| interrupt.is_asked()).map_err(Failure::run)?;
-            explanation.iter().for_each(run::print_explanation);
+            explanation.iter().for_each(|it| run::print_explanation(it, &ended.file, true));
         }
         Ok(exit)
     }
@@ -226,12 +226,16 @@ impl Run for ReplayArgs {
             let names = Logs::host_names(&recorded);
             file.violations.iter().for_each(|it| violation(it, &names));
             let explanation = recorded.explanation().or_else(|| run::explain_if_small(file, &workbench, &interrupt));
-            explanation.iter().for_each(run::print_explanation);
+            explanation.iter().for_each(|it| run::print_explanation(it, file, true));
         } else {
             let then = replayed.recorded_outcome.map_or("unknown", Outcome::name);
             output::line(&output::strong("the replay differs"));
             output::line(&format!("recorded  {}  {then}", replayed.recorded));
             output::line(&format!("replayed  {}  {}", replayed.replayed, replayed.replayed_outcome));
+            if let Some(program) = workbench.program_of_run(file).ok().flatten() {
+                output::line(&format!("the replay has run {} from {}", program.name, program.folder.display()));
+            }
+            events::print_first_difference(&recorded, &workbench, &interrupt)?;
             if !replayed.same_version {
                 let build = &file.build;
                 let commit = build.commit.as_deref().map(|commit| format!(" ({commit})")).unwrap_or_default();

@@ -19,6 +19,7 @@ use super::bar::{Bar, RunBar};
 use super::cluster::args::{ClusterArgs, ReportArgs};
 use super::interrupt::Interrupt;
 use super::run_report::Ended;
+use super::search_report::next;
 use super::{CommandResult, Context, Exit, Failure, Run, cluster, output, search_report, serve, sweep};
 
 /// Runs with at most this many peers are recorded by default.
@@ -68,6 +69,9 @@ pub(crate) struct RunArgs {
     /// Do not record the run
     #[arg(long)]
     no_record: bool,
+    /// Also print every step of a failure
+    #[arg(long)]
+    steps: bool,
     /// Open the run in the lab
     #[arg(long)]
     watch: bool,
@@ -126,7 +130,7 @@ impl Run for RunArgs {
         if self.watch {
             return serve::watch(resolved.order, workbench, &context.folders);
         }
-        run_and_report(resolved, &workbench, self.json)
+        run_and_report(resolved, &workbench, self.json, self.steps)
     }
 }
 
@@ -157,18 +161,25 @@ pub(crate) fn print_notes(experiment: &Experiment, values: &Values) {
 }
 
 /// Starts the run, waits for it to end, and prints the result.
-pub(crate) fn run_and_report(resolved: Resolved, workbench: &Workbench, json: JsonArgs) -> CommandResult {
+pub(crate) fn run_and_report(
+    resolved: Resolved,
+    workbench: &Workbench,
+    json: JsonArgs,
+    shows_steps: bool,
+) -> CommandResult {
     let interrupt = Interrupt::listen();
     let ended = execute(resolved, workbench, &interrupt)?;
     let exit = ended.print(json, &interrupt);
     let Ended { file, folder, assessment, .. } = ended;
     if !json.json {
         let stored = folder.as_ref().and_then(|folder| rumormill_trace::Run::at(folder).ok()?.explanation());
-        stored.or_else(|| explain_if_small(&file, workbench, &interrupt)).iter().for_each(print_explanation);
+        let explanation = stored.or_else(|| explain_if_small(&file, workbench, &interrupt));
+        explanation.iter().for_each(|explanation| print_explanation(explanation, &file, shows_steps));
         let activity = assessment.map(|it| it.summary.activity);
         let has_hosts = activity.is_some_and(|it| !it.unfinished.is_empty() || !it.ended.is_empty());
         if let Some(folder) = folder.filter(|_| has_hosts && matches!(exit, Exit::Failed)) {
-            search_report::print_tools(&folder);
+            let suspect = explanation.and_then(|it| rumormill_run::suspect(&it, file.violations.first()));
+            next::print(&next::inside(&folder, suspect.as_deref()));
         }
     }
     Ok(exit)
@@ -184,8 +195,20 @@ pub(crate) fn explain_if_small(file: &RunFile, workbench: &Workbench, interrupt:
     workbench.explain(file, &|| interrupt.is_asked() || began.elapsed() > EXPLAIN_TIMEOUT).ok()?
 }
 
-pub(crate) fn print_explanation(explanation: &Explanation) {
-    output::line(&format!("\n{}", explanation.lines().join("\n")));
+/// Prints the screen of a failure, after its steps if those are wanted. Release 0.1.3 has stored only the steps.
+pub(crate) fn print_explanation(explanation: &Explanation, file: &RunFile, shows_steps: bool) {
+    if shows_steps || explanation.headline.is_empty() {
+        output::line(&format!("\n{}", explanation.lines().join("\n")));
+    }
+    if !explanation.headline.is_empty() {
+        output::line("");
+        search_report::print_screen(&rumormill_run::screen(
+            explanation,
+            file.violations.first(),
+            file.error.as_deref(),
+            "",
+        ));
+    }
 }
 
 /// Executes a run until it ends.
@@ -220,7 +243,8 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
     // Real processes have all exited by now, so their last progress does not tell.
     let progress = controller.filter(|_| file.mode == rumormill_trace::Mode::Sim).map(|it| it.progress());
     let down = progress.map(|progress| u64::from(progress.peers.saturating_sub(progress.up)));
-    Ok(Ended { file, folder, down, assessment, allowed: experiment.allowed_gaps(), has_nemesis, changes })
+    let saved_as = experiment.path.clone();
+    Ok(Ended { file, folder, saved_as, down, assessment, allowed: experiment.allowed_gaps(), has_nemesis, changes })
 }
 
 /// Describes the settings in which the command line departs from the experiment's file.
@@ -269,7 +293,12 @@ fn sweep(args: &RunArgs, requested: &str, order: Order, workbench: &Workbench) -
     workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
     if args.cluster.on.is_some() || args.cluster.shard.is_some() {
         let job = workbench.job(&order, first..=last, Work::Sweep { parameter, points });
-        let report = ReportArgs { failures: PathBuf::new(), csv: args.csv.clone(), report: None, json: args.json };
+        let report = ReportArgs {
+            failures: PathBuf::new(),
+            csv: args.csv.clone(),
+            findings: Default::default(),
+            json: args.json,
+        };
         return cluster::run(job?, &args.cluster, args.choice.threads, &report, workbench);
     }
     let sweep = Sweep { order, parameter, points, seeds: first..=last };

@@ -16,6 +16,7 @@ use serde::Serialize;
 use super::args::JsonArgs;
 use super::exit::INCONCLUSIVE;
 use super::interrupt::Interrupt;
+use super::search_report::next;
 use super::{Exit, output};
 
 /// The maximum number of faults that are named among those that never happened.
@@ -26,6 +27,8 @@ pub(crate) struct Ended {
     pub(crate) file: RunFile,
     /// The folder of its recording.
     pub(crate) folder: Option<PathBuf>,
+    /// The file of its experiment.
+    pub(crate) saved_as: Option<PathBuf>,
     /// The number of peers that are down at the end, if the run has counted them.
     pub(crate) down: Option<u64>,
     pub(crate) assessment: Option<Assessment>,
@@ -86,7 +89,7 @@ impl Ended {
             return INCONCLUSIVE;
         }
         if let Some(changes) = &self.changes {
-            print(&no_longer_fails(changes));
+            print(&passes_once(changes, self.saved_as.as_deref()));
         } else if let Some(why) = self.assessment.iter().flat_map(|it| &it.gaps).find(|it| it.gap == Gap::Idle) {
             let has_programs = self.assessment.iter().any(|it| !it.summary.activity.unfinished.is_empty());
             if has_programs && file.virtual_seconds == 0.0 && !self.allowed.contains(&Gap::Idle) {
@@ -168,12 +171,14 @@ pub(crate) fn violation(violation: &Violation, names: &Names) {
     });
 }
 
-fn no_longer_fails(changes: &[String]) -> String {
+fn passes_once(changes: &[String], file: Option<&Path>) -> String {
     let differs = match changes {
         [] => "Nothing differs that was saved with it, so the code under test or a library has changed.".into(),
         _ => format!("Since it was saved:{}", changes.iter().map(|it| format!("\n  {it}")).collect::<String>()),
     };
-    format!("This saved failure {}. {differs}", output::strong("no longer fails"))
+    let verify = file.map(|file| next::command("Test your fix", "verify", file, ""));
+    let verify = verify.map(|(purpose, line)| format!("\n{purpose}: {line}")).unwrap_or_default();
+    format!("This saved failure {}, which may be mere timing. {differs}{verify}", output::strong("passes this time"))
 }
 
 /// Formats the number of checked and violated properties. A recording does not know which had anything to check.

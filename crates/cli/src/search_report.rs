@@ -1,28 +1,35 @@
 //! Prints the progress and result of a local or sharded search.
 
+mod findings;
+pub(crate) mod next;
 mod page;
+mod pass;
 mod progress;
 mod row_command;
 mod table;
 
-use rumormill_core::property::{label, labels};
-use rumormill_run::{Cause, Failure, Found, Step, TRIES_MAX, Table, Workbench};
+use rumormill_core::property::labels;
+use rumormill_run::{Failure, Found, Step, TRIES_MAX, Table, Workbench};
 pub(crate) use rumormill_sim::search::shell_word;
+
+use rumormill_trace::{Finding, Trend};
 
 use super::bar::Bar;
 use super::cluster::args::ReportArgs;
 use super::exit::INCONCLUSIVE;
 use super::interrupt::Interrupt;
-use super::{CommandResult, Exit, JsonArgs, output, run_report};
+use super::{CommandResult, Exit, output};
+pub(crate) use findings::previous as previous_findings;
 pub(crate) use progress::SearchBar;
 pub(crate) use row_command::RowCommand;
 
 pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
     if let Step::Shrinking { seed, tries, was, now } = step {
         bar.set(tries.into(), TRIES_MAX.into(), || {
-            let (faults, peers) =
-                (output::plural(now.faults as u64, "fault"), output::plural(now.peers.into(), "peer"));
-            format!("seed {seed} failed; {faults} (from {}) and {peers} after {tries} runs", was.faults)
+            format!(
+                "seed {seed} failed; shrinking: {} of {} faults and operations left after {tries} runs",
+                now.faults, was.faults
+            )
         });
     }
 }
@@ -33,6 +40,8 @@ pub(crate) struct Reporter<'a> {
     pub(crate) title: &'a str,
     pub(crate) command: RowCommand,
     pub(crate) args: &'a ReportArgs,
+    /// The findings of the last report.
+    pub(crate) previous: Vec<Finding>,
     pub(crate) workbench: &'a Workbench,
     pub(crate) interrupt: &'a Interrupt,
 }
@@ -40,27 +49,55 @@ pub(crate) struct Reporter<'a> {
 impl Reporter<'_> {
     pub(crate) fn report(&self, found: &Found) -> CommandResult {
         found.snapshot_obstacles.iter().for_each(|text| output::note(text));
+        let args = &self.args.findings;
+        let findings = findings::all(found, &self.previous, &args.accept);
+        let doubt = doubt(found, &findings);
         if self.args.json.json {
-            self.print_json(found);
+            self.print_json(found, &findings);
+            doubt.iter().for_each(|why| output::note(&format!("{}: {why}", output::strong("inconclusive"))));
         } else {
             found.table.iter().for_each(|table| self.print_table(table));
-            print_result(found);
+            self.print_details(found);
+            print_result(found, &findings, doubt.as_deref());
         }
         found.unsaved.iter().for_each(|problem| print_unsaved(problem));
-        let exit = conclude(found, self.args.json, self.interrupt);
-        if let Some(path) = &self.args.report {
-            self.write_page(found, path)?;
+        // An interruption has ended the search, and must not cost its report.
+        let is_interrupted = found.cancelled || self.interrupt.is_asked();
+        if let Some(path) = &args.junit {
+            let doubt = doubt.clone().or(is_interrupted.then(|| "the search was interrupted".into()));
+            output::write_text(path, &findings::junit(self.title, found, &findings, doubt))?;
         }
-        exit
+        if let Some(path) = &args.report {
+            self.write_page(found, &findings, doubt.as_deref(), path)?;
+        }
+        Ok(match doubt {
+            _ if is_interrupted => Exit::Interrupted,
+            _ if findings.iter().any(findings::is_open) => Exit::Failed,
+            Some(_) => INCONCLUSIVE,
+            None => Exit::Success,
+        })
     }
 
-    fn print_json(&self, found: &Found) {
-        let Some(table) = &found.table else { return output::json(found) };
+    fn print_json(&self, found: &Found, findings: &[Finding]) {
         let mut document = serde_json::json!(found);
-        for (index, row) in table.rows.iter().enumerate() {
+        document["findings"] = serde_json::json!(findings);
+        for (table, (index, row)) in
+            found.table.iter().flat_map(|it| std::iter::repeat(it).zip(it.rows.iter().enumerate()))
+        {
             document["table"]["rows"][index]["command"] = self.command.of(table, row).into();
         }
         output::json(&document);
+    }
+
+    /// Prints what `--verbose` and `--steps` ask for. It comes first, so that the screen ends with the result.
+    fn print_details(&self, found: &Found) {
+        let args = &self.args.findings;
+        let mut sections = Vec::from_iter(args.verbose.then(|| counters(found)));
+        for failure in findings::failures(found) {
+            sections.extend(args.verbose.then(|| shrinking(failure)));
+            sections.extend(args.steps.then(|| failure.explanation.join("\n")));
+        }
+        sections.iter().for_each(|section| output::line(&format!("{section}\n")));
     }
 
     fn print_table(&self, table: &Table) {
@@ -72,75 +109,74 @@ impl Reporter<'_> {
     }
 }
 
-fn has_several_failures(found: &Found) -> bool {
-    found.causes.iter().map(|cause| cause.count).sum::<u64>() > 1
+/// Says why a search without an open finding is no pass.
+fn doubt(found: &Found, findings: &[Finding]) -> Option<String> {
+    let is_all_accepted = !found.causes.is_empty() && !findings.iter().any(findings::is_open);
+    let is_masked = is_all_accepted && found.held == 0;
+    let masked = is_masked.then(|| "every seed has ended in an accepted failure, which may hide others".into());
+    found.inconclusive.as_ref().map(|why| why.text.clone()).or(masked)
 }
 
-fn print_result(found: &Found) {
-    for Cause { cause, location, count, seeds, .. } in found.causes.iter().filter(|_| has_several_failures(found)) {
-        let (more, seeds) = (if *count > seeds.len() as u64 { ", …" } else { "" }, seeds.iter().map(u64::to_string));
-        let seeds = seeds.collect::<Vec<_>>().join(", ");
-        let location = location.as_ref().map(|location| format!(" at {location}")).unwrap_or_default();
-        output::line(&format!(
-            "{}{location}: {} ({seeds}{more})",
-            output::strong(label(cause)),
-            output::plural(*count, "seed")
-        ));
-    }
-    output::line(&headline(found));
+fn print_result(found: &Found, findings: &[Finding], doubt: Option<&str>) {
     untried(found).iter().for_each(|text| output::line(text));
-    match &found.failure {
-        Some(failure) => counterexample(failure, found),
-        None if found.nondeterminism.is_none() => summary(found),
-        None => {}
+    match (findings, &found.failure, &found.nondeterminism) {
+        ([only], Some(failure), _) if findings::is_open(only) && only.trend == Trend::New => {
+            print_screen(&failure.screen);
+            (only.count > 1)
+                .then(|| output::line(&format!("It has failed in {} of {} runs.", only.count, findings::runs(found))));
+            next::print(&only.commands);
+        }
+        ([_], None, Some(differing)) => {
+            output::line(&format!("{}: seed {}: {}", failed(), differing.seed, differing.text))
+        }
+        _ if found.causes.is_empty() => {
+            output::line(&output::strong(&headline(found, findings)));
+            pass::lines(found).iter().for_each(|line| output::line(line));
+            let gone = findings.iter().map(|finding| format!("Gone since the last report: {}", finding.name));
+            gone.chain(basis(found)).for_each(|line| output::line(&line));
+        }
+        _ => {
+            print_screen(&[headline(found, findings)]);
+            findings::print(found, findings);
+        }
     }
+    doubt
+        .iter()
+        .filter(|_| !found.cancelled)
+        .for_each(|why| output::line(&format!("{}: {why}", output::strong("inconclusive"))));
+    found.storm.iter().for_each(|file| next::print(&[next::command("Run it again", "run", file, "")]));
 }
 
-/// Returns the exit code, and says why if the search is inconclusive.
-fn conclude(found: &Found, json: JsonArgs, interrupt: &Interrupt) -> CommandResult {
-    match found.failure {
-        _ if found.cancelled || interrupt.is_asked() => Ok(Exit::Interrupted),
-        Some(_) => Ok(Exit::Failed),
-        None if found.nondeterminism.is_some() => Ok(Exit::Failed),
-        None => {
-            let exit = found.inconclusive.as_ref().map_or(Ok(Exit::Success), |why| inconclusive(&why.text, json));
-            found.storm.iter().filter(|_| !json.json).for_each(|file| print_saved(file, ""));
-            exit
+fn failed() -> impl std::fmt::Display {
+    console::style("FAILED").red().bold()
+}
+
+/// Prints the lines of a failure, with its first word in colour.
+pub(crate) fn print_screen(lines: &[String]) {
+    for (index, line) in lines.iter().enumerate() {
+        match line.strip_prefix("FAILED").filter(|_| index == 0) {
+            Some(rest) => output::line(&format!("{}{rest}", failed())),
+            None => output::line(line),
         }
     }
 }
 
-fn inconclusive(why: &str, json: JsonArgs) -> CommandResult {
-    let print = if json.json { output::note } else { output::line };
-    print(&format!("{}: {why}", output::strong("inconclusive")));
-    Ok(INCONCLUSIVE)
-}
-
-/// Says in one line what has failed, or what has completed.
-fn headline(found: &Found) -> String {
+/// Says in one line what a search has found.
+fn headline(found: &Found, findings: &[Finding]) -> String {
+    if !found.causes.is_empty() {
+        return findings::headline(found, findings);
+    }
     let rows = found.table.as_ref().map_or(&[][..], |table| &table.rows);
+    let failing = rows.iter().filter(|row| row.failure.is_some()).count();
     let all_rows = output::plural(rows.len() as u64, "row");
-    match (&found.failure, &found.nondeterminism) {
-        (Some(Failure { row: Some(fault), outcome, .. }), _) => {
-            let fault = output::strong(if fault == "none" { "without any fault" } else { fault });
-            let failing = rows.iter().filter(|row| row.failure.is_some()).count();
-            format!("{fault}: {}; {failing} of {all_rows} failed", output::outcome(*outcome))
-        }
-        (Some(failure), _) => failing_seed(failure, found),
-        (None, Some(found)) => format!("seed {}: {}", output::strong(&found.seed.to_string()), found.text),
-        (None, None) if found.table.is_none() => format!("{} completed", runs(found)),
-        (None, None) => {
-            let failing = rows.iter().filter(|row| row.failure.is_some()).count();
-            let completed = format!("{all_rows} completed, and {} with random faults", runs(found));
-            match (found.cancelled, &found.inconclusive) {
-                (true, _) if failing > 0 => {
-                    format!("{}: {failing} of {all_rows} failed", output::strong("interrupted"))
-                }
-                (true, _) => format!("{}: {completed}", output::strong("interrupted")),
-                (false, None) => format!("{}: {completed}", console::style("passed").green().bold()),
-                (false, Some(_)) => completed,
-            }
-        }
+    let runs = output::plural(findings::runs(found), "run");
+    let parts =
+        if rows.is_empty() { seeds(found) } else { format!("{all_rows}, and {} with random faults", seeds(found)) };
+    match (found.cancelled, &found.inconclusive) {
+        (true, _) if failing > 0 => format!("Interrupted: {failing} of {all_rows} failed"),
+        (true, _) => format!("Interrupted, with no failure in {runs} ({parts})"),
+        (false, Some(_)) => format!("No verdict after {runs} ({parts})"),
+        (false, None) => format!("No failure in {runs} ({parts})"),
     }
 }
 
@@ -154,63 +190,27 @@ fn untried(found: &Found) -> Option<String> {
     Some(format!("{rows} not tried, such as `{}`{advice}", table.untried[0]))
 }
 
-fn failing_seed(failure: &Failure, found: &Found) -> String {
-    let (seed, outcome) = (output::strong(&failure.seed.to_string()), output::outcome(failure.outcome));
-    // With --keep-going, the count of completed seeds also includes those after the failing seed.
-    let before = if has_several_failures(found) { "" } else { " before it" };
-    match failure.branched_at_s {
-        Some(time) => format!(
-            "seed {seed}: {outcome} in a branch with other faults from {} on; the search had completed {}",
-            output::seconds(time),
-            runs(found)
-        ),
-        None => format!("seed {seed}: {outcome}; {} completed{before}", output::plural(found.held, "seed")),
-    }
-}
-
-/// Prints a failure, its explanation, and how to run it again.
-fn counterexample(failure: &Failure, found: &Found) {
-    failure.violation.iter().for_each(|violation| run_report::violation(violation, &failure.names));
-    failure.error.iter().for_each(|error| output::line(error));
-    // Show the original count only if shrinking reduced it: expanding a fault rate into single faults can raise it.
-    let size = |now: usize, was: usize, noun| {
-        output::plural(now as u64, noun) + &if was > now { format!(" (from {was})") } else { String::new() }
-    };
-    let end = if failure.minimal { "a local minimum" } else { "stopped early" };
-    output::line(&format!(
-        "shrunk to {} and {} in {} runs ({end})\n",
-        size(failure.now.peers as usize, failure.was.peers as usize, "peer"),
-        size(failure.now.faults, failure.was.faults, "fault"),
-        failure.tries
-    ));
-    failure.explanation.iter().for_each(|line| output::line(line));
-    if found.unsaved.is_some() {
-        return;
-    }
-    if failure.has_hosts {
-        print_tools(&failure.file);
-    }
-    print_saved(&failure.file, &failure.test);
+/// Says where a failure was found, and how far it has shrunk.
+fn shrinking(failure: &Failure) -> String {
+    let branch =
+        failure.branched_at_s.map(|time| format!(" in a branch with other faults from {} on", output::seconds(time)));
+    // Expanding a rate of faults into single ones can raise their number.
+    let size = |now: usize, was: usize| if was > now { format!("{now} (from {was})") } else { now.to_string() };
+    format!(
+        "seed {}: {}{}; shrunk in {} runs ({}) to peers: {}, plan entries: {}",
+        failure.seed,
+        output::outcome(failure.outcome),
+        branch.unwrap_or_default(),
+        failure.tries,
+        if failure.minimal { "none can go" } else { "stopped early" },
+        size(failure.now.peers as usize, failure.was.peers as usize),
+        size(failure.now.faults, failure.was.faults),
+    )
 }
 
 /// Prints why a finding, which has been printed, has no file.
 pub(crate) fn print_unsaved(problem: &str) {
     output::note(&format!("error: the failure is not saved: {problem}. Choose another folder with --failures"));
-}
-
-/// Prints how to look inside the hosts of a saved or recorded failure.
-pub(crate) fn print_tools(failure: &std::path::Path) {
-    let (program, failure) = (program(), shell_word(&failure.to_string_lossy()));
-    output::line(&format!("\nlook inside with\n\n    {program} logs {failure}\n    {program} debug {failure} HOST"));
-}
-
-/// Prints how to run a saved failure again.
-pub(crate) fn print_saved(file: &std::path::Path, test: &str) {
-    let (program, file) = (program(), shell_word(&file.to_string_lossy()));
-    output::line(&format!("\nrun it again with\n\n    {program} run {file}\n"));
-    if !test.is_empty() {
-        output::line(&format!("or keep it as a test:\n\n    {test}"));
-    }
 }
 
 /// Returns the shell-quoted `argv[0]`, because a user's own binary may not be named `rumormill`.
@@ -219,39 +219,29 @@ pub(crate) fn program() -> String {
 }
 
 /// Formats the number of completed seeds and branches.
-fn runs(found: &Found) -> String {
+fn seeds(found: &Found) -> String {
     let branches = Some(found.summary.branches).filter(|branches| *branches > 0);
     let branches = branches.map(|count| format!(" and {} branches", output::count(count))).unwrap_or_default();
     output::plural(found.held, "seed") + &branches
 }
 
-/// Prints what a search without a failure has covered, and last what its pass rests on.
-fn summary(found: &Found) {
-    // The simulator's counters mean little to a team that has written no assertion.
-    if found.table.is_some() && found.summary.assertions.is_empty() {
-        if let Some(adds) = found.summary.activity.operations.get("add") {
-            output::line(&format!("{} of {} creates were acknowledged", adds.succeeded, adds.invoked));
-        }
-        let omitted = &found.summary.activity.omitted;
-        omitted.iter().for_each(|what| output::line(&output::quiet(&format!("the simulated Linux: {what}"))));
-    } else {
-        counters(found);
-    }
-    if !found.basis.is_empty() {
-        output::line(&format!("\n{}", found.basis.join("\n")));
-    }
+/// Returns what the pass of a Compose file rests on.
+fn basis(found: &Found) -> Vec<String> {
+    let adds = found.summary.activity.operations.get("add").filter(|_| found.table.is_some());
+    let creates = adds.map(|adds| format!("{} of {} creates were acknowledged", adds.succeeded, adds.invoked));
+    creates.into_iter().chain(found.basis.iter().cloned()).collect()
 }
 
-fn counters(found: &Found) {
-    if !found.checked.is_empty() {
-        output::line(&format!("checked: {}", labels(&found.checked)));
-    }
-    found.summary.exercised().lines().for_each(output::line);
+fn counters(found: &Found) -> String {
+    let mut lines = vec![format!("{} completed", seeds(found))];
+    lines.extend((!found.checked.is_empty()).then(|| format!("checked: {}", labels(&found.checked))));
+    lines.push(found.summary.exercised());
     let (planned, missed) = (found.faults_planned, found.faults_planned.saturating_sub(found.faults_applied));
     if missed > 0 {
         let (missed, planned) = (output::count(missed), output::plural(planned, "planned fault"));
-        output::line(&format!(
+        lines.push(format!(
             "{missed} of {planned} never happened: the run ended first, or the role or moment did not occur"
         ));
     }
+    lines.join("\n")
 }

@@ -1,6 +1,7 @@
 //! The explanation of a failed run. The simulator computes it, and the terminal and the web UI display it.
 
 mod names;
+mod screen;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -10,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::Instant;
 use crate::trace::EventId;
 pub use names::Names;
+pub use screen::{Highlight, SCREEN_LINES, Share, fit};
 
 /// The line width at which [`Explanation::lines`] wraps state changes and final states.
 const WIDTH: usize = 120;
@@ -17,20 +19,30 @@ const WIDTH: usize = 120;
 /// The indentation of a step's details.
 const INDENT: usize = 18;
 
-/// Describes a failure: the steps that led to it, where it diverges from a passing run, and the peers' final states.
+/// Describes a failure: what has happened, its cause, the steps that led to it, and the peers' final states.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Explanation {
+    /// The failure in one plain sentence, without a capital or a full stop.
+    pub headline: String,
+    /// The events that matter, in the order of their times.
+    pub events: Vec<Highlight>,
+    /// For some moments, the share of the runs that branch off there with another timing, and still fail.
+    pub curve: Vec<Share>,
+    /// The event at which that share jumps, if it does.
+    pub cause: Option<EventId>,
+    /// Those of the `remarks` that bear on whether the program is to blame.
+    pub advice: Vec<String>,
     /// A sentence that describes how the steps were selected.
     pub method: String,
     /// Whether replaying only these steps reproduces the violation.
     pub is_sufficient: bool,
     /// The steps in order. Descriptions refer to a step by its 1-based position.
     pub steps: Vec<Step>,
-    /// Describes where the run diverges from the most similar passing run, one sentence per item.
+    /// Says what the `curve` shows. In explanations of release 0.1.3 and earlier, it compares the run with a passing one.
     pub turning_point: Vec<String>,
-    /// The index of the first step at or after the point of divergence.
+    /// The index of the step that is the cause.
     pub turning_step: Option<usize>,
     /// The peers involved, in ascending order.
     pub peers: Vec<u32>,
@@ -38,8 +50,7 @@ pub struct Explanation {
     pub states: Vec<(String, Vec<String>)>,
     /// Notes on what the explanation omits.
     pub remarks: Vec<String>,
-    /// A heading and a few lines on the whole run: the operations that the violation cites, the faults, what they
-    /// destroyed, and unusual lines of output. It is empty if the steps say as much.
+    /// A heading and all `events`, as lines. It is empty if the steps say as much.
     pub story: Vec<String>,
     /// For a liveness failure, a heading and the steps that repeat until the run ends.
     pub cycle: Vec<String>,

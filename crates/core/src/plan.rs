@@ -10,6 +10,7 @@ mod tactics;
 mod targeting;
 #[doc(hidden)]
 pub mod templates;
+mod timing;
 pub mod words;
 
 use std::ops::Range;
@@ -32,6 +33,7 @@ pub use sites::{Hazards, SiteSet, template_of};
 #[doc(hidden)]
 pub use tactics::{Tactic, Tactics};
 pub use targeting::{Intercept, Messages, Trigger};
+pub use timing::Timing;
 
 /// A run's fault plan: network and disk models, scheduled faults and churn.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -300,6 +302,9 @@ pub enum Fault {
     /// Gives updates this time to spread before the [final reads](Self::FinalReads), and again before those that follow
     /// their update. It must be scheduled at time zero.
     Convergence(Duration),
+    /// From this time on, the network, the handlers and the hosts draw other random numbers. The run is then a
+    /// *neighbour* of the one without this entry.
+    Retime(Timing),
 }
 
 /// The default `timeout` of [`Fault::Sessions`].
@@ -357,7 +362,7 @@ impl Fault {
         use Fault::{Disk, DropInFlight, Intercept, Nat, Reseed, Shutdown, Wait};
         matches!(self, Shutdown { .. } | Disk { .. } | Intercept { .. } | Nat { .. } | DropInFlight | Wait)
             || self.waits_for_a_visit()
-            || matches!(self, Reseed { .. } | Self::AwaitReady { .. } | Self::SetCommand { .. })
+            || matches!(self, Reseed { .. } | Self::Retime(_) | Self::AwaitReady { .. } | Self::SetCommand { .. })
             || self.is_setting()
             || self.needs_director()
     }
@@ -372,7 +377,8 @@ impl Fault {
     /// Returns whether this entry only sets up the run or decides when it ends. Shrinking keeps such entries.
     #[must_use]
     pub const fn is_scaffolding(&self) -> bool {
-        self.is_setting() || matches!(self, Self::Wait | Self::FinalReads(_) | Self::AwaitReady { .. })
+        self.is_setting()
+            || matches!(self, Self::Wait | Self::FinalReads(_) | Self::AwaitReady { .. } | Self::Retime(_))
     }
 }
 

@@ -89,6 +89,16 @@ impl Experiment {
         let program = Program::named_by(&self.source)?;
         Some(Program { folder: resolved(&resolved(file).parent()?.join(&program.folder)), ..program })
     }
+
+    /// Returns the source of a saved run as it must be in its program's own folder.
+    #[must_use]
+    pub fn source_beside_program(&self) -> Option<String> {
+        let Program { folder, name, .. } = Program::named_by(&self.source).filter(|_| self.is_saved_run())?;
+        let [old, new] =
+            [&*folder.to_string_lossy(), ""].map(|it| format!(", folder = {}, name = {}", quote(it), quote(&name)));
+        let (before, after) = self.source.rsplit_once(&old)?;
+        Some([before, &new, after].concat())
+    }
 }
 
 impl Written {

@@ -317,6 +317,7 @@ fn fault(fault: &Fault, hosts: &[String]) -> String {
         Fault::FileSystem(model) => format!("file_system({})", quote(model.name())),
         Fault::HostFormat(version) => format!("host_format({version})"),
         Fault::FirstStart(start) => format!("first_start({})", quote(start.name())),
+        Fault::Retime(timing) => format!("retime({})", timing.0),
         Fault::Convergence(time) => format!("convergence({})", span(*time)),
         Fault::SharedStart { until, seeds } => format!("shared_start({}, seeds = {seeds})", span(*until)),
         Fault::AwaitReady { peers } => format!("await_ready({})", named(peers)),

@@ -1,31 +1,32 @@
-//! Explores many seeds of an experiment, shrinks the first failure, and saves it as an experiment file.
+//! Explores many seeds of an experiment, shrinks a failure of each cause, and saves it as an experiment file.
 
+mod failure;
+
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use rumormill_core::Outcome;
-use rumormill_core::explanation::Names;
 use rumormill_core::facts::quotation::without_output;
-use rumormill_core::property::label;
 use rumormill_experiment::{Problem, Problems, ProgramKind};
 use rumormill_sim::search::{
     self, Case, Cause, Counterexample, Finding, Findings, Inconclusive, Opening, Progress, Table,
 };
 use rumormill_sim::testing::Summary;
 use rumormill_sim::{Report, Settings};
-use rumormill_trace::Violation;
 use serde::Serialize;
 
 use super::mistakes::{is_unfinished, mistake, visible_breakpoint};
 use super::order::{check_mode, complete_plan};
-use super::saved::{self, Run, save};
+use super::saved::{self, Run, ending_of, save};
 use super::variants::Variants;
 use super::{Mode, Order, Resolved, Runnable, Workbench};
 
 pub use super::variants::{Size, TRIES_MAX};
+pub use failure::{Failure, screen, suspect};
 
 /// The options of a search over seeds.
 #[derive(Clone, Debug)]
@@ -36,7 +37,7 @@ pub struct Search<'a> {
     pub threads: u32,
     /// The folder in which the shrunk counterexample is saved as an experiment.
     pub folder: &'a Path,
-    /// Whether to continue with higher seeds after a failure.
+    /// Whether to go on after a failure, and shrink one of each cause.
     pub all: bool,
 }
 
@@ -66,6 +67,9 @@ pub struct Found {
     pub cancelled: bool,
     /// The lowest seed that failed.
     pub failure: Option<Failure>,
+    /// If the search has gone on, a failure of each further cause.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub further: Vec<Failure>,
     /// The lowest nondeterministic seed. It is reported instead of a failure and is not shrunk.
     pub nondeterminism: Option<Nondeterminism>,
     /// If no seed failed but the search is still inconclusive, the reason.
@@ -104,48 +108,6 @@ pub struct Nondeterminism {
     pub seed: u64,
     /// A description that includes the first differing event.
     pub text: String,
-}
-
-/// A failing seed and its shrunk counterexample.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[non_exhaustive]
-pub struct Failure {
-    /// The seed.
-    pub seed: u64,
-    /// The outcome of the run.
-    pub outcome: Outcome,
-    /// The violation in the shrunk run, if that is why it failed.
-    pub violation: Option<Violation>,
-    /// The error message if the shrunk run failed, or what the run was still waiting for if it timed out.
-    pub error: Option<String>,
-    /// If the failure was found by branching from a passing run, the time of the branch point in seconds.
-    pub branched_at_s: Option<f64>,
-    /// If it was found in the [`Table`], the fault of its row.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub row: Option<String>,
-    /// The experiment file of the shrunk run.
-    pub file: PathBuf,
-    /// The number of peers in the shrunk run.
-    pub peers: u32,
-    /// The number of faults in the shrunk run.
-    pub faults: usize,
-    /// The size of the failing run before shrinking.
-    pub was: Size,
-    /// The size of the failing run after shrinking.
-    pub now: Size,
-    /// The number of runs tried while shrinking.
-    pub tries: u32,
-    /// Whether the counterexample is locally minimal: no single shrinking step preserves the failure.
-    pub minimal: bool,
-    /// The faults and events that led to the failure, one per line.
-    pub explanation: Vec<String>,
-    /// The names of the peers that have one.
-    pub names: Names,
-    /// Whether the peers are hosts that run whole programs.
-    #[serde(skip)]
-    pub has_hosts: bool,
-    /// A line of code that replays the failure as a test. In Rust, it reads a JSON file next to the experiment file.
-    pub test: String,
 }
 
 /// A progress report of a search.
@@ -189,13 +151,6 @@ pub(crate) struct Prepared {
 /// Whether a choice of checks only takes some away from the experiment's.
 fn is_exception(check: &[String]) -> bool {
     check.first().is_some_and(|name| name.starts_with(crate::checks::EXCEPT))
-}
-
-fn ending_of(report: &Report) -> String {
-    match report.violations.first() {
-        Some(violation) => format!("violates {}: {}", label(&violation.property), violation.text),
-        None => format!("outcome: {}", report.outcome),
-    }
 }
 
 impl Prepared {
@@ -372,7 +327,9 @@ impl Workbench {
         run: &mut dyn FnMut(&search::Search<'_>) -> Findings,
     ) -> Result<Found, Problems> {
         let prepared = self.prepare_search(order, *search.seeds.start())?;
-        let (was, unshrunk) = (OnceLock::new(), OnceLock::new());
+        // By the name of a cause: the size of its run before shrinking, and that run's file.
+        let unshrunk = Mutex::new(BTreeMap::<String, (Size, Option<PathBuf>)>::new());
+        let unshrunk = || unshrunk.lock().unwrap_or_else(PoisonError::into_inner);
         let first_failing_row = std::sync::Once::new();
         let report = |step: Progress<'_>| match step {
             Progress::Tried { seed, outcome } => progress(Step::Tried { seed, outcome }),
@@ -383,48 +340,38 @@ impl Workbench {
                 progress(Step::Tabled { rows });
             }
             Progress::Shrinking { tries, settings, report } => {
-                unshrunk.get_or_init(|| prepared.save_unshrunk(settings, report, search.folder, self.registry.note));
                 let now = Size::of(settings, report);
-                progress(Step::Shrinking { seed: settings.seed, tries, was: *was.get_or_init(|| now), now });
+                let save = || (now, prepared.save_unshrunk(settings, report, search.folder, self.registry.note));
+                let was = unshrunk().entry(Cause::name_of(report)).or_insert_with(save).0;
+                progress(Step::Shrinking { seed: settings.seed, tries, was, now });
             }
             _ => {}
         };
         let findings = run(&prepared.search(search, effort)?.watch(report, cancel));
         let (mut failure, mut nondeterminism) = (None, None);
         let mut unsaved = None;
+        let mut conclude = |found: Counterexample| -> Result<Failure, Problem> {
+            let saved = prepared.mistake_of(&found).map_or_else(|| Ok(prepared.save(&found, search.folder)), Err);
+            let (was, former) = unshrunk().remove(&found.name()).unzip();
+            former.flatten().filter(|_| !matches!(saved, Ok(Err(_)))).iter().for_each(|file| saved::remove(file));
+            let (file, test) = saved?.inspect_err(|problem| unsaved = Some(problem.to_string())).unwrap_or_default();
+            let has_hosts = prepared.protocol.program().is_some_and(|it| it.kind == ProgramKind::Servers);
+            let row = prepared.row_of(&found.settings);
+            Ok(Failure { file, test, has_hosts, ..Failure::of(found, was, row) })
+        };
+        let further = findings.further.into_iter().map(&mut conclude).collect::<Result<Vec<_>, _>>()?;
         match findings.finding {
-            Some(Finding::Counterexample(found)) => {
-                let saved = prepared.mistake_of(&found).map_or_else(|| Ok(prepared.save(&found, search.folder)), Err);
-                if let Some(Some(unshrunk)) = unshrunk.get().filter(|_| !matches!(saved, Ok(Err(_)))) {
-                    saved::remove(unshrunk);
-                }
-                let (file, test) =
-                    saved?.inspect_err(|problem| unsaved = Some(problem.to_string())).unwrap_or_default();
-                let now = Size::of(&found.settings, &found.report);
-                failure = Some(Failure {
-                    seed: found.settings.seed,
-                    row: prepared.row_of(&found.settings),
-                    outcome: found.report.outcome,
-                    violation: found.report.violations.first().map(crate::checks::recorded),
-                    error: found.report.failure,
-                    branched_at_s: found.branched_at.map(|time| time.as_secs_f64()),
-                    test,
-                    file,
-                    peers: now.peers,
-                    faults: now.faults,
-                    was: was.get().copied().unwrap_or(now),
-                    now,
-                    tries: found.tries,
-                    minimal: found.is_minimal,
-                    explanation: found.explanation,
-                    names: found.story.names,
-                    has_hosts: prepared.protocol.program().is_some_and(|it| it.kind == ProgramKind::Servers),
-                });
-            }
+            Some(Finding::Counterexample(found)) => failure = Some(conclude(*found)?),
             Some(Finding::Nondeterminism { seed, text }) => nondeterminism = Some(Nondeterminism { seed, text }),
+            // Its cause is listed with the findings, which must not be lost.
+            Some(Finding::Invalid { seed, text }) if !further.is_empty() => {
+                self.registry.note.iter().for_each(|note| note(&format!("seed {seed}: {text}")));
+            }
             Some(Finding::Invalid { seed, text }) => return Err(Problem::new(format!("seed {seed}: {text}")).into()),
             None => {}
         }
+        let mut further = further.into_iter();
+        let failure = failure.or_else(|| nondeterminism.is_none().then(|| further.next())?);
         let (summary, mut inconclusive) = (findings.summary, findings.inconclusive);
         if failure.is_none() && nondeterminism.is_none() && !findings.is_cancelled {
             inconclusive = inconclusive.or_else(|| prepared.lack_of_checks(&summary, findings.table.as_ref()));
@@ -445,6 +392,7 @@ impl Workbench {
             held: summary.seeds,
             cancelled: findings.is_cancelled,
             failure,
+            further: further.collect(),
             nondeterminism,
             faults_planned: summary.faults_planned,
             faults_applied: summary.faults_applied,

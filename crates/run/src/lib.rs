@@ -40,6 +40,7 @@ mod sweep;
 mod trial;
 mod variants;
 mod verdict;
+mod verify;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -54,6 +55,8 @@ pub use capture::Capture;
 pub use deprecated::*;
 pub use exhaust::Exhausted;
 pub use explore::{Effort, Failure, Found, Nondeterminism, Search, Size, Step, TRIES_MAX};
+#[doc(hidden)]
+pub use explore::{screen, suspect};
 pub use handle::{InjectError, MANUAL_FAULTS_MAX, RunController, RunHandle};
 #[doc(hidden)]
 pub use legend::legend;
@@ -63,6 +66,8 @@ pub use observer::{Observer, Progress};
 pub use order::{Order, Resolved, Speed};
 pub use recheck::Rechecked;
 pub use registry::{Checked, PeerProcessError, PropertyLine, Protocols, Registry, Runnable, SimulateError, Simulated};
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub use registry::{packed::unpack, packing::PackedFile, packing::Packing};
 pub use reorder::{REORDER_WINDOW, ReorderBuffer};
 pub use replay::Replayed;
 pub use replay::settings_of;
@@ -72,6 +77,7 @@ pub use rumormill_sim::search::{Cause, Cell, Effect, Row, Table};
 pub use services::Services;
 pub use start::StartError;
 pub use sweep::{Measure, Point, RUNS_MAX, RunOfSweep, Sweep, Swept};
+pub use verify::Verified;
 
 use rumormill_experiment::{Gallery, Problems};
 

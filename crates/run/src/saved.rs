@@ -2,9 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use rumormill_core::property::label;
 use rumormill_experiment::{Experiment, Problem, Problems, Program, Setup, Stop};
-use rumormill_sim::StopRule;
 use rumormill_sim::search::{Case, shell_word};
+use rumormill_sim::{Report, StopRule};
 use rumormill_trace::RunFile;
 
 use super::{Order, Resolved, Workbench};
@@ -32,6 +33,14 @@ pub(super) struct Run<'a> {
     pub explanation: &'a [String],
     /// Whether its name says that it has yet to be shrunk.
     pub is_unshrunk: bool,
+}
+
+/// Says what a failing run does, as in `violates agreement: ..`.
+pub(super) fn ending_of(report: &Report) -> String {
+    match report.violations.first() {
+        Some(violation) => format!("violates {}: {}", label(&violation.property), violation.text),
+        None => format!("outcome: {}", report.outcome),
+    }
 }
 
 impl Workbench {

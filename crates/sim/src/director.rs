@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use rumormill_core::Rng;
 use rumormill_core::behaviour::Behaviour;
+use rumormill_core::dynamic::{Dynamic, Hosted};
 use rumormill_core::facts::Complaint;
 use rumormill_core::plan::{Fault, FaultKind, Peers, Servers, Timed, Trigger};
 use rumormill_core::rng::mix;
@@ -53,12 +54,14 @@ mod steer;
 mod survey;
 mod swarm;
 mod template;
+mod ties;
 
 pub(crate) use aims::Lone;
 pub(crate) use campaign::Aim;
 
 pub(crate) use survey::{Chosen, CrashPoint, Sample, Survey, Surveyed};
 pub(crate) use swarm::Style;
+pub(crate) use ties::{Cue, Follower, Heard, Pending, Tie};
 
 #[derive(Clone)]
 pub(crate) struct Director {
@@ -86,6 +89,10 @@ pub(crate) struct Director {
     drivers: Option<Drivers>,
     quiet: Quiet,
     final_reads: Option<ActiveFinalReads>,
+    /// The cues so far, and the time until which they are kept, if somebody listens.
+    heard: Option<(Heard, u64)>,
+    /// The entries of a neighbour.
+    follower: Option<Follower>,
     next_operation: u64,
     /// The states that each peer is in.
     roles: BTreeMap<u32, Vec<String>>,
@@ -165,6 +172,58 @@ impl Director {
         result
     }
 
+    /// Like [`Director::instruct`], for a run that has not begun, and that gets a director if it has none.
+    fn install(run: &mut CheckedEngine, change: impl FnOnce(&mut Self)) {
+        let shard = &mut run.shards[0];
+        if shard.director.is_none() {
+            let servers = <Dynamic as Hosted>::tested_servers(&shard.config);
+            shard.director = Some(Box::new(Self::new(&run.settings, &[], None, shard.sessions.is_some(), servers)));
+        }
+        Self::instruct(run, change);
+    }
+
+    /// Makes a new run keep its cues, up to the last entry of its plan.
+    pub(crate) fn listen(run: &mut CheckedEngine, settings: &Settings) {
+        let entries = settings.plan.faults.iter().filter(|timed| !timed.fault.is_scaffolding());
+        let until = entries.map(|timed| nanos(timed.at)).max().unwrap_or(0);
+        Self::install(run, |director| director.heard = Some((Vec::new(), until)));
+    }
+
+    pub(crate) fn take_heard(run: &mut CheckedEngine) -> Heard {
+        Self::instruct(run, |director| director.heard.take()).flatten().unwrap_or_default().0
+    }
+
+    /// Gives a new run entries that follow their events.
+    pub(crate) fn follow(run: &mut CheckedEngine, follower: Follower) {
+        Self::install(run, |director| {
+            director.follower = Some(follower);
+            director.final_reads.iter_mut().for_each(|reads| reads.is_postponed = true);
+        });
+    }
+
+    /// Whether some of those entries have followed an event of which this run has had nothing like.
+    pub(crate) fn misses_cues(run: &CheckedEngine) -> bool {
+        Self::of(run).and_then(|director| director.follower.as_ref()).is_some_and(|it| !it.missing.is_empty())
+    }
+
+    fn listens(&self, time: u64) -> bool {
+        self.heard.as_ref().is_some_and(|(_, until)| time <= *until)
+            || self.follower.as_ref().is_some_and(|follower| follower.due().is_some() || !follower.missing.is_empty())
+    }
+
+    fn hear(&mut self, time: u64, cue: impl FnOnce() -> Option<Cue>) {
+        let Some(cue) = self.listens(time).then(cue).flatten() else { return };
+        self.follower.iter_mut().for_each(|follower| follower.hear(time, &cue));
+        if let Some((heard, _)) = &mut self.heard {
+            heard.push((time, cue));
+        }
+    }
+
+    /// Returns the follower, unless the plan still waits for its hosts.
+    fn active_follower(&self) -> Option<&Follower> {
+        self.follower.as_ref().filter(|_| self.readiness.is_none())
+    }
+
     fn new(
         settings: &Settings,
         faults: &[&Timed],
@@ -198,6 +257,8 @@ impl Director {
             drivers: None,
             quiet: Quiet::default(),
             final_reads: None,
+            heard: None,
+            follower: None,
             next_operation: 1,
             roles: BTreeMap::new(),
             muted: (0, 0),
@@ -316,6 +377,7 @@ impl Director {
     fn adaptive_due(&self) -> impl Iterator<Item = u64> {
         let generators = self.nemeses.iter().map(ActiveNemesis::due).chain(self.clients.iter().map(ActiveClients::due));
         let generators = generators.chain(self.drivers.iter().map(Drivers::due));
+        let generators = generators.chain(self.active_follower().map(Follower::due));
         generators.flatten().chain(self.role_faults.iter().map(|(at, _)| *at))
     }
 

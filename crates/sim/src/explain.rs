@@ -1,13 +1,16 @@
 //! Explains a failing run by running it again.
 //!
-//! A safety violation is reduced to the steps needed to reproduce it, and the explanation describes a replay of those.
-//! A liveness failure persists whichever step is removed, so its explanation ranks the steps of the whole run instead.
+//! A safety violation of a protocol is reduced to the steps needed to reproduce it. A liveness failure persists whichever
+//! step is removed, and runs of processes are dear, so there the steps are ranked instead. Either way they are told as
+//! they are in the whole run.
 //!
 //! It records the run as steps through the shard's observer, and replays subsets of them with their original times and
 //! random numbers. The result is plain data and a function of the settings, so a counterexample stores no schedule.
 
+mod cause;
 mod commands;
 mod details;
+mod exchanges;
 mod facts;
 mod journal;
 mod losses;
@@ -20,7 +23,7 @@ mod routine;
 mod script;
 mod select;
 mod story;
-mod turning_point;
+mod wording;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -35,13 +38,13 @@ use rumormill_core::{Instant, Outcome, Parameters};
 
 use crate::engine::{CheckedEngine, Control};
 use crate::search::liveness::is_liveness_failure;
-use crate::search::subject::{self, Purpose, Subject, advance, advance_within, guarded, with_grace_to_repeat};
-use crate::search::{Case, Counterexample, GRACE, Search, rounds};
+use crate::search::subject::{Purpose, Subject, advance, advance_within, guarded, with_grace_to_repeat};
 use crate::shard::activity::activity_of;
 use crate::{Report, Settings, catch_panic};
 use details::Describer;
 use facts::Facts;
 use journal::{Input, Journal, Step};
+pub(crate) use narrate::counted;
 use script::Matching;
 use select::best;
 
@@ -79,12 +82,14 @@ impl Subject {
     }
 
     /// Like [`Subject::explain`], for a run known to fail. Errors become remarks, so the failure is still reported.
-    pub(crate) fn story(&self, settings: &Settings, is_cancelled: &dyn Fn() -> bool) -> Explanation {
+    pub(crate) fn story(&self, settings: &Settings, report: &Report, is_cancelled: &dyn Fn() -> bool) -> Explanation {
         self.explain(settings, is_cancelled)
             .and_then(|explanation| explanation.ok_or("it passed when it ran again".into()))
             .unwrap_or_else(|why| {
                 let mut explanation = Explanation::default();
+                explanation.headline = wording::headline(report, &explanation.names, story::SERVICE);
                 explanation.remarks.push(format!("The run could not be explained: {why}"));
+                explanation.advice.clone_from(&explanation.remarks);
                 explanation
             })
     }
@@ -159,87 +164,71 @@ impl Recorded {
 }
 
 impl Explainer<'_> {
-    /// Returns the explanation, and the execution that it describes.
+    /// Returns the explanation, and an execution of its steps.
     fn explain(&self) -> Result<(Explanation, Recorded), String> {
         let report = &self.report;
-        let violation = self.report.violations.first();
         let is_at_end = self.is_at_end();
-        let has_machines = self.subject.hides_idle_steps;
-        let described = if has_machines { MACHINE_STEPS_MAX } else { DESCRIBED_MAX };
+        let needed = self.needed_steps();
+        let described = match needed {
+            Some(_) => usize::MAX,
+            None if self.subject.hides_idle_steps => MACHINE_STEPS_MAX,
+            None => DESCRIBED_MAX,
+        };
         // A run that fails an end-of-run check usually went wrong early, and then idled until its time limit.
-        let first = if is_at_end || self.is_of_health() {
-            0
-        } else {
-            ((report.events + report.faults) as usize).saturating_sub(described)
-        };
+        let is_early = is_at_end || self.is_of_health();
+        let first = if is_early { 0 } else { ((report.events + report.faults) as usize).saturating_sub(described) };
         let whole = self.record(self.settings, first..first + described, self.end(), true)?;
-        let text = report.failure_text();
+        let journal = &whole.journal;
         let mut peers = self.named_peers(&whole);
-        // Reducing a run of machines can use up all the time, and their story needs the passing run more.
-        let faults = Vec::from_iter(whole.journal.steps.iter().filter(|step| step.peer == 0).copied());
-        let without_fault = has_machines.then(|| turning_point::find(self, &whole, &faults)).flatten();
-        // Do not reduce a run whose program hung, because every replay would wait for the timeout. Nor one
-        // that has too many events, of which none can go. And a program's assertion may be false for any missing step.
-        let needed = match violation.is_some()
-            && !self.is_of_assertion()
-            && !matches!(report.symptom(), Symptom::Hang | Symptom::EventLimit | Symptom::Unrecovered { .. })
-            && report.events.max(report.messages.sent) <= REDUCED_MAX
-            && !(self.is_cancelled)()
-        {
-            true => (self.record(self.settings, 0..usize::MAX, self.end(), false).ok())
-                .and_then(|all| reduce::reduce(self, &all.journal.steps)),
-            false => None,
-        };
         let reduced = (needed.as_ref())
-            .filter(|steps| !is_at_end || self.is_permanent(steps, &whole.journal))
+            .filter(|steps| !is_at_end || self.is_permanent(steps, journal))
             .and_then(|steps| self.replay(self.settings, steps, Matching::Exact, true))
             .filter(|replay| self.is_same_failure(replay));
-        let told = reduced.as_ref().unwrap_or(&whole);
 
+        let all = self.candidates(journal, &peers);
+        let mut candidates = match &reduced {
+            Some(replay) => {
+                let original = |step: Step| Some(journal.steps[journal.position(step.id)?]);
+                self.candidates(&replay.journal, &peers).into_iter().filter_map(original).collect()
+            }
+            None => all.clone(),
+        };
+        let cause = cause::find(self, &whole, &candidates, story::end_of(self, &whole));
         let needed = needed.iter().flatten().filter(|step| !step.is_lifecycle()).map(|step| step.id).collect();
-        let mut targeted = &self.targeted(&whole.journal) | &self.cited(&whole);
-        let turning_fault = without_fault.as_ref().and_then(|point| point.step);
-        targeted.extend(turning_fault.iter().flat_map(|fault| self.interrupted(&whole.journal, fault)));
-        let mut clues = rank::Clues {
-            text,
-            peers: &peers,
+        let mut targeted = &self.targeted(journal) | &self.cited(&whole);
+        targeted.extend(cause.step().iter().flat_map(|step| self.interrupted(journal, step)));
+        let passing = cause.passing.as_ref();
+        let clues = rank::Clues {
+            text: report.failure_text(),
+            peers: &peers.clone(),
             needed: &needed,
             targeted: &targeted,
-            passing: None,
+            passing: passing.map(|run| &run.journal),
             ends_with_violation: !is_at_end || reduced.is_some(),
         };
-        let mut candidates = self.candidates(&told.journal, &peers);
         if self.is_of_health() {
             self.keep_onset(&whole, &mut candidates);
         }
-        let total = whole.journal.count;
+        let total = journal.count;
         let count = candidates.len();
-        let folded = self.fold(&whole.journal, &targeted, &mut candidates);
-        let turning_point =
-            without_fault.or_else(|| turning_point::find(self, &whole, &best(&told.journal, &candidates, &clues)));
-        clues.passing = turning_point.as_ref().map(|point| &point.passing.journal);
+        let folded = self.fold(journal, &targeted, &mut candidates);
 
         let mut explanation = Explanation::default();
         explanation.is_sufficient = reduced.is_some() && candidates.len() <= STEPS_MAX;
-        let mut shown =
-            if candidates.len() <= STEPS_MAX { candidates } else { best(&told.journal, &candidates, &clues) };
-        peers.extend(
-            whole.facts.operations.values().filter_map(|operation| operation.reply.as_ref()).map(|reply| reply.peer),
-        );
-        select::add_named(&told.journal, &peers, &mut shown);
+        let mut shown = if candidates.len() <= STEPS_MAX { candidates } else { best(journal, &candidates, &clues) };
+        let replies = whole.facts.operations.values().filter_map(|operation| operation.reply.as_ref());
+        peers.extend(replies.map(|reply| reply.peer));
+        select::add_named(reduced.as_ref().map_or(journal, |replay| &replay.journal), &peers, &mut shown);
         if reduced.is_some() {
-            self.add_context(&whole.journal, &mut shown);
+            self.add_context(journal, &mut shown);
         }
         // Never show a per-message fault as a step, because it may be scheduled long before the message it affects.
-        let all = self.candidates(&whole.journal, &peers);
-        let turning_step = turning_point.as_ref().and_then(|point| self.shown_as(&point.step?, &all));
-        shown.extend(turning_step.filter(|step| step.peer == 0 && shown.len() < STEPS_MAX));
+        let decisive = cause.step().and_then(|step| self.shown_as(&step, &all));
+        shown.extend(decisive.filter(|_| shown.len() < STEPS_MAX));
+        let mut shown = Vec::from_iter(shown.iter().filter_map(|step| Some(journal.steps[journal.position(step.id)?])));
         shown.sort_by_key(|step| step.id);
         shown.dedup_by_key(|step| step.id);
-        let replayed = format!(
-            "A replay of only {} of the run's {total} steps ends in the same violation",
-            count.max(shown.len())
-        );
+        let replayed = format!("{} of the run's {total} steps suffice for the same violation", count.max(shown.len()));
         let is_complete = all.iter().all(|step| shown.iter().any(|other| other.id == step.id));
         explanation.method = match reduced {
             _ if is_complete && total <= described => "The run's steps:".into(),
@@ -247,50 +236,56 @@ impl Explainer<'_> {
             Some(_) => format!("{replayed}. The {} most notable:", shown.len()),
             None => format!("The {} most notable of the run's {total} steps:", shown.len()),
         };
-        if reduced.is_some() && !is_complete {
-            explanation
-                .remarks
-                .push("Messages and states are those of the replay, and can differ from the whole run's.".into());
-        } else if reduced.is_none() && total > described {
+        if total > described {
             let part = if first == 0 { "first" } else { "last" };
             explanation.remarks.push(format!("Only the {part} {described} steps were considered."));
         }
         explanation.remarks.extend(folded);
-        let passing = turning_point.as_ref().map(|point| &point.passing.facts.output);
-        explanation.steps = shown.iter().map(|step| narrate::narrate(told, &whole, passing, &shown, step)).collect();
-        if shown.iter().any(|step| narrate::has_marks(told, passing, step)) {
-            explanation.remarks.push("! marks a note that its peer lacks in the passing run, numbers aside.".into());
+        let output = passing.map(|run| &run.facts.output);
+        explanation.steps = shown.iter().map(|step| narrate::narrate(&whole, output, &shown, step)).collect();
+        if shown.iter().any(|step| narrate::has_marks(&whole, output, step)) {
+            explanation.remarks.push("! marks a note that its peer lacks in a passing run, numbers aside.".into());
         }
         explanation.names.clone_from(&whole.facts.names);
-        explanation.story = story::tell(self, &whole, turning_point.as_ref());
+        explanation.turning_step = decisive.and_then(|decisive| shown.iter().position(|step| step.id == decisive.id));
+        story::tell(self, &whole, &cause, (&shown, &rank::scores(journal, &clues)), &mut explanation);
         if self.never_recovers() || is_at_end && reduced.is_none() && whole.facts.operations.is_empty() {
             explanation.cycle = self.cycle(&whole, &peers);
         }
-        match &turning_point {
-            Some(point) => {
-                explanation.turning_point = point.describe(&whole);
-                explanation.turning_step = shown
-                    .iter()
-                    .position(|step| turning_step.map_or(step.time >= point.time, |turning| step.id >= turning.id));
-            }
-            None => explanation
-                .turning_point
-                .push("No turning point: none of the similar runs that were tried passes.".into()),
-        }
-        explanation.remarks.extend(self.remark_on_power_cuts());
-        if !self.omitted.is_empty() {
-            explanation.remarks.push(format!("Before the failure, the simulated Linux {}.", self.omitted.join(", ")));
-        }
-        if whole.report.digest != report.digest {
-            explanation.remarks.push("Two runs with these settings differ, so the steps may not be those of the failure. Is the protocol deterministic?".into());
-        }
+        explanation.advice = self.advice(&whole);
+        explanation.remarks.extend_from_slice(&explanation.advice);
         let mut involved = BTreeSet::new();
         for peer in peers.into_iter().chain(shown.iter().rev().map(|step| step.peer).filter(|&peer| peer > 0)) {
             involved.extend((involved.len() < PEERS_MAX).then_some(peer));
         }
         explanation.peers = involved.into_iter().collect();
-        narrate::add_states(told, &mut explanation);
+        narrate::add_states(&whole, &mut explanation);
         Ok((explanation, reduced.unwrap_or(whole)))
+    }
+
+    /// Returns steps that suffice for a violation.
+    ///
+    /// A run whose program hung is not reduced, because every replay would wait for the timeout. Nor one that has too many
+    /// events, of which none can go. And a program's assertion may be false for any missing step.
+    fn needed_steps(&self) -> Option<Vec<Step>> {
+        let report = &self.report;
+        let is_reducible = !report.violations.is_empty()
+            && !self.subject.reuses_work()
+            && !self.is_of_assertion()
+            && !matches!(report.symptom(), Symptom::Hang | Symptom::EventLimit | Symptom::Unrecovered { .. })
+            && report.events.max(report.messages.sent) <= REDUCED_MAX
+            && !(self.is_cancelled)();
+        let all = is_reducible.then(|| self.record(self.settings, 0..usize::MAX, self.end(), false))?.ok()?;
+        reduce::reduce(self, &all.journal.steps)
+    }
+
+    /// Returns the reasons to doubt that the program is to blame.
+    fn advice(&self, whole: &Recorded) -> Vec<String> {
+        let omitted = (!self.omitted.is_empty()).then(|| self.omitted.join(", "));
+        let omitted = omitted.map(|what| format!("Before the failure, the simulated Linux {what}."));
+        let differs = "Two runs with these settings differ, so the steps may not be those of the failure. Is the protocol deterministic?";
+        let differs = (whole.report.digest != self.report.digest).then(|| differs.into());
+        [self.remark_on_power_cuts(), omitted, differs].into_iter().flatten().collect()
     }
 
     /// Whether the failure was detected only at the end of the run.
@@ -434,26 +429,5 @@ impl Explainer<'_> {
                 .map(|violation| (&violation.property, violation.time, violation.peer, &violation.text))
         });
         original == replayed && replay.journal.script.as_ref().is_some_and(|script| !script.has_diverged)
-    }
-}
-
-impl Counterexample {
-    /// Explains a failing run. The explanation gets a grace period of its own, even if `is_over` is already true.
-    pub(crate) fn explained(
-        search: &Search<'_>,
-        settings: Settings,
-        report: Report,
-        reason: String,
-        is_over: &dyn Fn() -> bool,
-    ) -> Self {
-        let is_grace_over = rounds::deadline(search, Some(GRACE));
-        let story = search.subject.story(&settings, &|| is_over() && is_grace_over());
-        let reason = match report.outcome {
-            Outcome::Violated => subject::violations(&report, &story.names),
-            _ => reason,
-        };
-        let explanation = story.lines();
-        let json = Case::json(&search.subject, &settings, &report, &reason);
-        Self { settings, report, reason, explanation, story, json, tries: 0, is_minimal: true, branched_at: None }
     }
 }

@@ -41,6 +41,7 @@ mod inspection;
 pub mod limits;
 pub mod lock_step;
 mod monitor;
+mod neighbours;
 mod network;
 mod panics;
 mod peers;
@@ -57,6 +58,7 @@ mod simulation;
 mod steering;
 pub mod testing;
 pub mod tree;
+pub mod verification;
 
 pub use delta_debugging::{Shrunk, lighter_plans, shrink};
 pub use digest::{Digest, DigestError};

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use rumormill_core::plan::{self, Conditions, Fault};
+use rumormill_core::plan::{self, Conditions, Fault, Timing};
 use rumormill_core::rng::mix;
 use rumormill_core::{Rng, time::nanos};
 
@@ -33,6 +33,9 @@ pub(crate) struct Network {
     /// For servers: the first packet that the latest sender has sent at its instant. Their draws depend on the time, and
     /// not on the number of earlier packets, so that removing one call from a run leaves the timing of the others.
     burst: Option<Packet>,
+    /// That of the last [`Fault::Retime`], and that entry.
+    pub(crate) timing: Timing,
+    retiming: Option<Arc<ScheduledFault>>,
     model: Model,
     /// The default conditions, for links without an override.
     conditions: Conditions,
@@ -120,6 +123,8 @@ impl Network {
             seed: mix(seed ^ 0x6e65_7477_6f72_6b21),
             start: plan::SharedStart { seed, until: 0 },
             burst: None,
+            timing: Timing::default(),
+            retiming: None,
             model: Model::new(&plan.latency),
             conditions: plan.conditions,
             plain: false,
@@ -163,6 +168,7 @@ impl Network {
                 self.links.clear();
             }
             Fault::Conditions(conditions) => self.conditions = *conditions,
+            Fault::Retime(timing) => (self.timing, self.retiming) = (*timing, Some(Arc::clone(scheduled))),
             _ => return,
         }
         self.update_fast_path();
@@ -170,7 +176,8 @@ impl Network {
 
     /// Returns the active faults. Applying them in this order rebuilds the network state.
     pub(crate) fn applied(&self) -> impl Iterator<Item = &Arc<ScheduledFault>> {
-        self.partition.iter().chain(&self.cuts).chain(&self.links).chain(&self.drop_in_flight).chain(&self.nats.faults)
+        let obstacles = self.partition.iter().chain(&self.cuts).chain(&self.links).chain(&self.drop_in_flight);
+        obstacles.chain(&self.nats.faults).chain(&self.retiming)
     }
 
     pub(crate) fn drops_in_flight(&self) -> bool {
@@ -228,7 +235,8 @@ impl Network {
     /// Returns a message's latency, and the RNG for the remaining random decisions about that message.
     #[inline]
     fn latency(&self, packet: Packet) -> (u64, Rng) {
-        let seed = if packet.time < self.start.until { self.start.seed } else { self.seed };
+        let is_starting = packet.time < self.start.until;
+        let seed = if is_starting { self.timing.vary_start(self.start.seed) } else { self.timing.vary(self.seed) };
         let (seed, sequence) = match &self.burst {
             Some(first) => (mix(seed ^ mix(packet.time)), packet.sequence.wrapping_sub(first.sequence)),
             None => (seed, packet.sequence),

@@ -6,7 +6,7 @@ pub(crate) mod remote;
 use std::ops::RangeInclusive;
 
 use crate::exhaustive::{self, Exhaustive, Verdict};
-use crate::search::{Findings, GRACE, Part, Search, rounds};
+use crate::search::{Findings, Part, Search, rounds};
 use remote::{Output, Task};
 
 impl Search<'_> {
@@ -14,13 +14,12 @@ impl Search<'_> {
     #[must_use]
     #[inline(never)]
     pub fn run(&self) -> Findings {
-        let is_over = rounds::deadline(self, self.time_budget);
+        let began = std::time::Instant::now();
         if let Some(Output::Findings(findings)) = self.in_child(|| Task::Run) {
             return *findings;
         }
         let part = rounds::run(self, self.seeds.clone());
-        let is_grace_over = rounds::deadline(self, Some(GRACE));
-        merge::merge(self, vec![part], &|| is_over() && is_grace_over())
+        merge::merge(self, vec![part], self.time_budget.and_then(|budget| began.checked_add(budget)))
     }
 
     /// Searches some of the seeds, without shrinking a failure.
@@ -40,7 +39,7 @@ impl Search<'_> {
     pub fn merge(&self, parts: Vec<Part>) -> Findings {
         match self.in_child(|| Task::Merge(parts.clone())) {
             Some(Output::Findings(findings)) => *findings,
-            _ => merge::merge(self, parts, &|| self.is_cancelled()),
+            _ => merge::merge(self, parts, None),
         }
     }
 }

@@ -14,15 +14,12 @@
 //! # }
 //! ```
 
-use std::fmt;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use rumormill_core::Outcome;
-use rumormill_core::explanation::Explanation;
-use rumormill_core::plan::words::span;
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::Summary;
@@ -34,6 +31,7 @@ pub use rumormill_core::property::Gap;
 pub(crate) mod budgets;
 mod case;
 pub(crate) mod corpus;
+mod counterexample;
 mod crash_points;
 mod events;
 pub(crate) mod gravity;
@@ -50,6 +48,7 @@ mod table;
 pub use budgets::Budgets;
 #[doc(hidden)]
 pub use case::{Case, shell_word};
+pub use counterexample::{Counterexample, Tally};
 #[doc(hidden)]
 pub use isolation::Fork;
 #[doc(hidden)]
@@ -146,6 +145,9 @@ pub struct Findings {
     pub summary: Summary,
     /// The first failure.
     pub finding: Option<Finding>,
+    /// With [`Search::all_seeds`], a shrunk run for each further cause that has one.
+    #[serde(default)]
+    pub further: Vec<Counterexample>,
     /// The failures, grouped by cause. There can be several causes only with [`Search::all_seeds`].
     pub causes: Vec<Cause>,
     /// Why the search is inconclusive, although seeds ran and none failed.
@@ -176,42 +178,6 @@ pub enum Finding {
         /// What is wrong.
         text: String,
     },
-}
-
-/// A failing run after shrinking. Its plan has no adaptive faults.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Counterexample {
-    /// The settings that reproduce the failure.
-    #[serde(with = "crate::settings::StoredSettings")]
-    pub settings: Settings,
-    /// The report of the failing run.
-    pub report: Report,
-    /// A description of the failure.
-    pub reason: String,
-    /// The explanation in `story`, formatted as [lines](Explanation::lines) of text.
-    pub explanation: Vec<String>,
-    /// The steps that led to the failure.
-    pub story: Explanation,
-    /// The counterexample as JSON, in the format that [`replay`](crate::testing::replay) reads.
-    pub json: String,
-    /// The number of runs that shrinking tried.
-    pub tries: u32,
-    /// Whether the run is a local minimum: no single shrinking step preserves the failure.
-    pub is_minimal: bool,
-    /// For a failure found by branching, the time at which the run diverged from its seed's passing run.
-    pub branched_at: Option<Duration>,
-}
-
-impl fmt::Display for Counterexample {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}", self.reason)?;
-        if let Some(time) = self.branched_at {
-            writeln!(f, "Found in a branch of this seed, with other faults from {} on.", span(time))?;
-        }
-        write!(f, "Shrunk to {} peers in {} runs.", self.settings.peers, self.tries)?;
-        self.explanation.iter().try_for_each(|line| write!(f, "\n{line}"))
-    }
 }
 
 impl<'a> Search<'a> {
@@ -275,7 +241,8 @@ impl<'a> Search<'a> {
         Self { threads: threads.max(1), ..self }
     }
 
-    /// Sets whether the search continues after a failing seed. Enabling this disables branching.
+    /// Sets whether the search continues after a failure. It then shrinks and explains one run of each cause, and leaves
+    /// the last third of a time budget for that.
     #[must_use]
     pub fn all_seeds(self, tries_all_seeds: bool) -> Self {
         Self { tries_all_seeds, ..self }

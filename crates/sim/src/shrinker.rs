@@ -5,12 +5,14 @@
 //!
 //! Failing in the same way means that an anomaly keeps its name, a panic its source location, and a server its signal
 //! or exit code and the place that its crash report names. If fewer peers fail even without faults, all peers stay.
+//! Once no entry of a long plan can go, one can also go if a neighbour of the smaller plan fails.
 //! A liveness failure keeps the times of its operations and recoveries.
 
 mod assertions;
 mod calls;
 mod coarse;
 mod entries;
+mod nearby;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -19,16 +21,17 @@ use rumormill_core::facts::Symptom;
 use rumormill_core::plan::{Conditions, Fault, Latency, Peers, Plan, Timed};
 use rumormill_core::{Instant, Outcome};
 
-use crate::director::Style;
+use crate::director::{Heard, Style};
 use crate::engine::{CheckedEngine, Control};
+use crate::neighbours::fails_like;
 use crate::recoveries::{ActiveFault, is_input, is_recovery, remove_redundant_recoveries};
 use crate::search::corpus::Reseeding;
 use crate::search::jobs::reseed;
 use crate::search::liveness::{is_liveness_failure, without_faults};
 use crate::search::part::FailedRun;
 use crate::search::subject::{Purpose, advance, guarded, reason, with_grace};
-use crate::search::{Counterexample, Finding, Progress, Search};
-use crate::{Report, Settings, lighter_plans};
+use crate::search::{Counterexample, Finding, Progress, Search, Tally};
+use crate::{Digest, Report, Settings, lighter_plans};
 use entries::{has_rates, is_command, is_rate, nemeses, ready_at, restrict, weaker};
 
 /// The maximum number of runs that shrinking tries. With long runs, the event budget is exhausted first.
@@ -36,6 +39,9 @@ pub const SHRINK_TRIES_MAX: u32 = 10_000;
 
 /// However long a run of hosts is, it takes at most this part of the budget. The first cuts alone need about twenty tries.
 const HOST_TRIES_MIN: u64 = 40;
+
+/// Restoring snapshots has its cost too.
+const OWN_PART_MIN: f64 = 0.5;
 
 /// The bounds of the event budget for reproducing the failure with smaller settings.
 const RETRY_EVENTS: (u64, u64) = (50_000, 1_000_000);
@@ -57,6 +63,10 @@ const RARE_RUNS: u64 = 3;
 
 /// Nor can it if one run has more events than this.
 const LONG_RUN: u64 = 10_000;
+
+/// How many neighbours of a smaller plan are tried, for protocols and for hosts.
+const NEIGHBOURS: u32 = 8;
+const NEIGHBOURS_OF_HOSTS: u32 = 2;
 
 const MILLISECOND: Duration = Duration::from_millis(1);
 
@@ -98,6 +108,7 @@ pub(crate) fn confirm(search: &Search<'_>, failed: FailedRun, events: u64, is_ca
             adaptive: Settings { parameters: settings.parameters.clone(), ..origin },
             is_liveness: is_liveness_failure(subject, &settings, &report, is_cancelled),
             best: settings,
+            original: report.clone(),
             report,
             reason: reason(&run),
             unapplied: run.unapplied_faults(),
@@ -105,6 +116,9 @@ pub(crate) fn confirm(search: &Search<'_>, failed: FailedRun, events: u64, is_ca
             needs_liveness: false,
             keeps_peers: false,
             style: if branched_at == Some(Duration::ZERO) { Style::Episodes } else { Style::Independent },
+            neighbours: 0,
+            passing_neighbours: 0,
+            heard: None,
             tries: 0,
             events: 0,
             budget: subject.shrink_budget / 4 * 3,
@@ -140,6 +154,8 @@ struct Shrinker<'a> {
     property: Option<String>,
     /// The settings with the adaptive plan from which the best run's faults were generated.
     adaptive: Settings,
+    /// The report of the run before shrinking.
+    original: Report,
     best: Settings,
     report: Report,
     /// That of new random faults. They have episodes if the original run began with some.
@@ -156,6 +172,11 @@ struct Shrinker<'a> {
     keeps_peers: bool,
     /// Whether this is a liveness failure. If so, client calls and recoveries are not moved in time.
     is_liveness: bool,
+    /// How many neighbours a removal gets if it passes, and how many have passed since the last that failed.
+    neighbours: u32,
+    passing_neighbours: u32,
+    /// The digest of a run that has been the best, and its cues.
+    heard: Option<(Digest, Heard)>,
     tries: u32,
     /// The cost of the runs so far, and its limit. Part of the budget is reserved for `itemize`.
     events: u64,
@@ -191,6 +212,7 @@ impl Shrinker<'_> {
         self.reduce_size();
         self.repeat_steps();
         self.budget = self.search.subject.shrink_budget;
+        self.remove_with_neighbours();
         self.itemize(None);
         self.repeat_steps();
         // Without random conditions this succeeds only if no delay is left, which runs of processes are too dear to try.
@@ -200,6 +222,15 @@ impl Shrinker<'_> {
         {
             self.itemize(Some(min));
         }
+    }
+
+    fn remove_with_neighbours(&mut self) {
+        let Tally { faults, operations } = Tally::of(&self.best.plan);
+        if faults + operations > nearby::FEW_ENTRIES {
+            self.neighbours = if self.search.subject.reuses_work() { NEIGHBOURS_OF_HOSTS } else { NEIGHBOURS };
+            while self.remove_faults() {}
+        }
+        self.neighbours = 0;
     }
 
     fn repeat_steps(&mut self) {
@@ -223,22 +254,46 @@ impl Shrinker<'_> {
         until: Instant,
         prepare: impl FnOnce(&mut CheckedEngine),
     ) -> Option<Box<CheckedEngine>> {
+        let (subject, purpose) = (&self.search.subject, self.purpose);
+        let shared = if settings.seed == self.best.seed {
+            nearby::first_difference(&self.best.plan, &settings.plan)
+        } else {
+            Duration::ZERO
+        };
+        self.drive(shared, until, || {
+            let mut run = subject.start(settings, purpose)?;
+            prepare(&mut run);
+            Ok(run)
+        })
+    }
+
+    /// Like `run`, for any start. The run is the same as the best one for the time `shared`.
+    fn drive(
+        &mut self,
+        shared: Duration,
+        until: Instant,
+        start: impl FnOnce() -> Result<Box<CheckedEngine>, String>,
+    ) -> Option<Box<CheckedEngine>> {
         if self.is_exhausted() {
             return None;
         }
         self.tries += 1;
         let run = guarded(|| {
-            let mut run = self.search.subject.start(settings, self.purpose)?;
-            prepare(&mut run);
+            let mut run = start()?;
             Ok(advance(&mut run, until, &mut |_| {}, self.is_cancelled).map(|()| run))
         });
-        run.ok().flatten().inspect(|run| self.events += self.charge_for(&run.report()))
+        run.ok().flatten().inspect(|run| self.events += self.charge_for(&run.report(), shared))
     }
 
-    fn charge_for(&self, report: &Report) -> u64 {
+    fn charge_for(&self, report: &Report, shared: Duration) -> u64 {
         let subject = &self.search.subject;
         let cost = (subject.cost)(report);
-        if subject.reuses_work() { cost.min(subject.shrink_budget / HOST_TRIES_MIN) } else { cost }
+        if !subject.reuses_work() {
+            return cost;
+        }
+        // Hosts take the shared part from their snapshots.
+        let own_part = 1.0 - (shared.as_secs_f64() / report.virtual_time.as_secs_f64()).min(1.0);
+        (cost.min(subject.shrink_budget / HOST_TRIES_MIN) as f64 * own_part.max(OWN_PART_MIN)) as u64
     }
 
     /// Returns the time at which to stop a candidate, because a later violation would not improve on the best run.
@@ -248,11 +303,7 @@ impl Shrinker<'_> {
     }
 
     fn fails(&self, report: &Report) -> bool {
-        let mut violated = report.violations.iter().map(|violation| &violation.property);
-        report.outcome == self.report.outcome
-            && report.refusal().is_none()
-            && report.symptom().is_like(self.report.symptom())
-            && self.property.as_ref().is_none_or(|wanted| violated.any(|name| name == wanted))
+        fails_like(report, &self.original)
     }
 
     /// Returns whether the violated property may be an aggregate over all calls, such as "most calls succeed". Even a
@@ -303,7 +354,8 @@ impl Shrinker<'_> {
             candidate.plan = run.concrete_plan();
         }
         drop(run);
-        let inputs = |settings: &Settings| settings.plan.faults.iter().filter(|timed| is_input(&timed.fault)).count();
+        let is_counted = |timed: &&Timed| is_input(&timed.fault) && !timed.fault.is_scaffolding();
+        let inputs = |settings: &Settings| settings.plan.faults.iter().filter(is_counted).count();
         let has_other_input = inputs(&candidate) != inputs(&self.best) || candidate.parameters != self.best.parameters;
         let is_kept = self.fails(&report)
             && (inputs(&candidate) == inputs(&self.best) || !self.depends_on_all_calls(&report))
@@ -401,8 +453,9 @@ impl Shrinker<'_> {
                 let indices = removable(&self.best.plan, chunk == 1 && !self.is_liveness);
                 let last = end.min(indices.len());
                 end = last.saturating_sub(chunk);
-                has_shrunk |= self
-                    .attempt_plan(|plan| indices[end..last].iter().rev().for_each(|&at| drop(plan.faults.remove(at))));
+                has_shrunk |= self.attempt_removal(|plan| {
+                    indices[end..last].iter().rev().for_each(|&at| drop(plan.faults.remove(at)))
+                });
             }
             chunk /= 2;
         }

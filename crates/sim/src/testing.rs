@@ -53,10 +53,11 @@ pub fn check_seeds<P: Simulate>(
 /// Replays a JSON counterexample saved by a [`Search`] or `rumormill explore`, and checks the properties of `P`. Under
 /// `cargo test`, paths are relative to the crate root.
 ///
-/// The file lists faults by time, so after a change to the protocol's timing they may no longer provoke the old bug.
+/// A change of the protocol can make the run pass by its timing alone. So if it passes, its neighbours
+/// [run too](crate::verification), and the verdict on them is printed.
 ///
 /// # Errors
-/// When the run fails, or the file is not a counterexample for `P`.
+/// When the run or a neighbour fails, or the file is not a counterexample for `P`.
 pub fn replay<P: Simulate>(file: impl AsRef<Path>) -> Result<Report, Failure> {
     replay_with(file.as_ref(), P::properties(), Subject::new)
 }

@@ -7,9 +7,11 @@ pub(crate) mod declared;
 pub(crate) mod environment;
 pub(crate) mod etc;
 mod host;
+pub(crate) mod installation;
 pub(crate) mod nodes;
 mod own_tests;
 pub(crate) mod placeholders;
+pub(crate) mod places;
 pub(crate) mod policy;
 pub(crate) mod probing;
 pub(crate) mod root;
@@ -21,7 +23,6 @@ pub(crate) mod workload;
 
 use std::collections::BTreeMap;
 use std::io::Read;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,6 +37,7 @@ use crate::runner::Runners;
 use crate::{Code, Config, Environment, OpenImage, SNAPSHOT_BYTES, lock};
 use copies::Copies;
 use declared::{Declared, Servers};
+use installation::Installation;
 use nodes::NodeTest;
 use own_tests::OwnTests;
 use workload::Workload;
@@ -49,7 +51,7 @@ const WITHOUT: &str = "RUMORMILL_SEARCH_WITHOUT";
 pub struct Deployment {
     declared: Vec<Declared>,
     folder: PathBuf,
-    inherited: Environment,
+    installation: Installation,
     addresses: Addresses,
     pub(crate) own_tests: OwnTests,
     pub(crate) workload: Option<Workload>,
@@ -75,7 +77,7 @@ impl Deployment {
             own_tests: OwnTests::default(),
             declared,
             folder: folder.into(),
-            inherited: Environment::current(),
+            installation: Installation::new(folder, &Environment::current()),
             workload: None,
             nodes: None,
             code: None,
@@ -99,6 +101,20 @@ impl Deployment {
         timeout: Duration,
         open: OpenImage<'_>,
     ) -> Result<Arc<Self>, String> {
+        Self::servers_on(Installation::new(folder, &Environment::current()), arguments, folder, timeout, open)
+    }
+
+    /// Like [`Deployment::servers`], with these files and variables for the hosts without an image.
+    ///
+    /// # Errors
+    /// When the arguments are invalid, or an image cannot be opened.
+    pub fn servers_on(
+        installation: Installation,
+        arguments: serde_json::Value,
+        folder: &Path,
+        timeout: Duration,
+        open: OpenImage<'_>,
+    ) -> Result<Arc<Self>, String> {
         let mut servers = Servers::read(arguments)?;
         container::create_all(&mut servers.hosts, folder, open)?;
         servers.settle_readiness()?;
@@ -108,7 +124,7 @@ impl Deployment {
             host.copies =
                 Copies::read(&host.files, folder).map_err(|why| format!("the files of {}: {why}", host.name))?;
         }
-        let workload = workload.map(|text| Workload::new(&text, folder, timeout));
+        let workload = workload.map(|text| Workload::new(&text, &installation, timeout));
         let mut workload = workload.transpose().map_err(|why| format!("workload: {why}"))?;
         if let Some(workload) = &mut workload {
             workload.is_of_requests = hosts.iter().any(|host| host.requests.is_some());
@@ -127,6 +143,7 @@ impl Deployment {
             hazards,
             has_disk_errors: disk_errors,
             own_tests,
+            installation,
             ..Self::new(hosts, folder, timeout)
         };
         deployment.await_tasks();
@@ -166,7 +183,20 @@ impl Deployment {
 
     /// Makes the programs inherit these variables instead of this process's.
     pub fn inherit(&mut self, environment: Environment) {
-        self.inherited = environment;
+        self.installation = Installation::new(&self.folder, &environment);
+    }
+
+    /// Sets the files and the variables of the hosts without an image.
+    pub fn install(&mut self, installation: Installation) {
+        self.installation = installation;
+    }
+
+    /// Returns the paths, from the experiment's folder, of what is copied or mounted into hosts.
+    #[must_use]
+    pub fn copied_paths(&self) -> Vec<String> {
+        let copied = self.declared.iter().flat_map(|host| host.copies.hashes.keys());
+        let containers = self.declared.iter().filter_map(|host| host.container.as_ref());
+        copied.chain(containers.flat_map(|container| container.hashes.keys())).cloned().collect()
     }
 
     /// Whether their workload allows stale reads until the final ones.
@@ -282,24 +312,13 @@ impl Deployment {
         words.iter().enumerate().map(resolve).collect()
     }
 
-    /// Finds a program on `PATH` or, if its name has a slash, from the experiment's folder.
     fn executable(&self, name: &str) -> Option<String> {
-        let path = self.inherited.0.get("PATH").filter(|_| !name.contains('/'));
-        let folders = path.into_iter().flat_map(std::env::split_paths).chain([self.folder.clone()]);
-        let is_executable = |file: &PathBuf| {
-            file.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.permissions().mode() & 0o111 != 0)
-        };
-        let file = folders.map(|folder| folder.join(name)).find(is_executable)?;
-        std::path::absolute(file).ok()?.to_str().map(String::from)
+        self.installation.executable(name)
     }
 
     /// Returns the absolute path of a real file that an argument names.
     fn file(&self, host: &Declared, word: &str) -> Option<String> {
-        let file = self.folder.join(word);
-        // The host has its own of these, such as `/dev/stderr`.
-        let is_synthetic = ["/dev", "/proc", "/sys"].iter().any(|folder| file.starts_with(folder));
-        let is_real = file.is_file() && !is_synthetic && !host.has_file(word);
-        file.to_str().filter(|_| is_real).map(String::from)
+        self.installation.file(word).filter(|_| !host.has_file(word))
     }
 
     /// Returns a hash of each executable, interpreter and file that the commands name, and each image's digest.
@@ -309,14 +328,16 @@ impl Deployment {
         let installed = self.declared.iter().filter(|host| host.container.is_none());
         for (host, command) in installed.flat_map(|host| host.commands().map(move |command| (host, command))) {
             let program = self.executable(&command[0]);
-            let interpreter = program.as_deref().and_then(interpreter_of).map(|name| (self.executable(&name), name));
+            let script = program.as_deref().and_then(|program| self.installation.real_file(program));
+            let interpreter = script.as_deref().and_then(interpreter_of).map(|name| (self.executable(&name), name));
             // A wrapper names its programs among its words, or in the text of a script.
             let words = command[1..].iter().flat_map(|word| [&**word].into_iter().chain(word.split_whitespace()));
             let arguments = words.map(|word| (self.file(host, word).or_else(|| self.executable(word)), word.into()));
             let all = [(program, command[0].clone())].into_iter().chain(interpreter).chain(arguments);
             files.extend(all.filter_map(|(path, name)| Some((name, path?))));
         }
-        let files = files.into_iter().filter_map(|(name, path)| Some((name, hash(&std::fs::read(path).ok()?))));
+        let contents = |path: &str| std::fs::read(self.installation.real_file(path)?).ok();
+        let files = files.into_iter().filter_map(|(name, path)| Some((name, hash(&contents(&path)?))));
         let copies = self.declared.iter().flat_map(|host| host.copies.hashes.clone());
         let containers = self.declared.iter().filter_map(|host| host.image.as_ref().zip(host.container.as_ref()));
         let mounted = containers.clone().flat_map(|(_, container)| container.hashes.clone());
@@ -326,7 +347,7 @@ impl Deployment {
 }
 
 /// Returns the program that a script's first line names, also through `env`.
-fn interpreter_of(script: &str) -> Option<String> {
+fn interpreter_of(script: &Path) -> Option<String> {
     let mut start = [0; 256];
     let length = std::fs::File::open(script).ok()?.read(&mut start).ok()?;
     let line = String::from_utf8_lossy(start[..length].strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?);

@@ -17,12 +17,13 @@ pub(crate) mod tail;
 mod turn;
 
 use std::any::Any;
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::{Mutex, Weak};
 
 use rumormill_core::behaviour::Behaviour;
 use rumormill_core::facts::{ClientCall, Complaint, Refusal};
-use rumormill_core::plan::Ending;
+use rumormill_core::plan::{Ending, Timing};
 use rumormill_core::{Context, Duration, Instant, Never, PeerId, Protocol, Rng};
 use rumormill_kernel::driver::{Driver, Input};
 use rumormill_kernel::state::HostState;
@@ -59,6 +60,8 @@ pub struct Supervised {
     /// A hash of its system calls.
     calls: u64,
 
+    /// The timing of the run when its machine was last seeded.
+    timing: Timing,
     starting: Option<Starting>,
     startup: startup::Startup,
     /// Whether its command has come to rest in this life.
@@ -120,6 +123,7 @@ impl Supervised {
             is_recovering: false,
             is_frozen: false,
             alarm: Default::default(),
+            timing: Timing::default(),
             starting: None,
             startup: Default::default(),
             has_rested: false,
@@ -147,6 +151,18 @@ impl Supervised {
             return Ok(HostState::default());
         }
         self.visit(Machine::state).map_err(|why| format!("the host {why}"))
+    }
+
+    /// Names the system calls in which its threads wait, such as `futex (2), epoll_wait`.
+    #[must_use]
+    pub fn waits(&self) -> Option<String> {
+        let mut counts = BTreeMap::<String, usize>::new();
+        for thread in self.state().ok()?.processes.into_iter().flat_map(|process| process.threads) {
+            thread.call.into_iter().for_each(|call| *counts.entry(call).or_default() += 1);
+        }
+        let named =
+            counts.iter().map(|(call, count)| if *count > 1 { format!("{call} ({count})") } else { call.clone() });
+        Some(Vec::from_iter(named).join(", ")).filter(|calls| !calls.is_empty())
     }
 
     pub(crate) fn has_failed(&self) -> bool {

@@ -48,6 +48,16 @@ pub(crate) type Processes = Box<dyn Fn(u32, Rng) -> Box<dyn Process> + Send + Sy
 /// Runs the code of a host, and [applies](Host::apply) its effects.
 pub(crate) trait Process: Send + Sync {
     fn activate(&mut self, host: &mut Host, cx: &mut Context<'_, Host>, stimulus: Stimulus);
+
+    /// See [`Supervised::waits`].
+    fn waits(&self) -> Option<String> {
+        None
+    }
+}
+
+/// Says where the threads of a [`Host`] wait.
+pub(crate) fn waits(host: &dyn std::any::Any) -> Option<String> {
+    host.downcast_ref::<Host>()?.process.as_ref()?.waits()
 }
 
 struct OwnProcess {
@@ -63,6 +73,10 @@ pub(crate) fn own_processes(config: rumormill_supervisor::Config) -> Processes {
 }
 
 impl Process for OwnProcess {
+    fn waits(&self) -> Option<String> {
+        self.supervised.waits()
+    }
+
     fn activate(&mut self, host: &mut Host, cx: &mut Context<'_, Host>, stimulus: Stimulus) {
         if matches!(stimulus, Stimulus::Start(_)) {
             host.announce_role(cx);

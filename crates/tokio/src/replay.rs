@@ -12,7 +12,7 @@ use crate::{Failure, Setup, legacy};
 /// paths are relative to the crate's folder.
 ///
 /// # Errors
-/// When the run still fails, or the file is not a failure of this cluster.
+/// When the run or one with another timing still fails, or the file is not a failure of this cluster.
 pub fn replay(file: impl AsRef<Path>, setup: Setup) -> Result<Report, Failure> {
     let file = file.as_ref();
     let is_shared = Case::read(file).is_ok_and(|case| case.settings().parameters.flag(ISOLATE) != Ok(true));

@@ -73,6 +73,7 @@ impl Starter for Arc<Deployment> {
             .audited_by::<Host>(configure(cluster, has_published, move || cold().map(own_processes)))
             .with_cost_of_processes()
             .with_races()
+            .with_waits(crate::peer::waits)
     }
 
     fn warnings(&self) -> Vec<String> {

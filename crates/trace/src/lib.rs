@@ -61,7 +61,7 @@ pub use query::{
 pub use recorder::{RecordError, Recorder};
 pub use report::{Explanation, report};
 #[doc(hidden)]
-pub use report::{SearchPage, SearchRow};
+pub use report::{Finding, SearchPage, SearchRow, Suite, Trend, junit};
 pub use run::{Damage, OpenError, Run};
 pub use run_file::{Build, Messages, Mode, Parent, Platform, RunFile, State, Target, Violation};
 pub use segment::ReadError;

@@ -75,6 +75,7 @@ export type Fault =
   | { host_format: number }
   | { first_start: "durable" | "fresh" | "mixed" }
   | { convergence: Span }
+  | { retime: number }
   | { final_reads: { peers: Peers; within: Span } }
   | { shared_start: { until: Span; seeds: number } }
   | { event_limit: { events: number } }

@@ -85,7 +85,7 @@ impl Monitor for Recovery {
                 (self.unanswered, self.has_succeeded) = (None, true);
             }
             (Kind::Note, COMPLETED | GAVE_UP) => self.refusal = Some(quoted(&event.text)),
-            (Kind::Fault, "wait") => {}
+            (Kind::Fault, "wait" | "retime") => {}
             (Kind::Fault, "convergence") => self.unanswered = None,
             (Kind::Fault, _) if self.is_waiting && call().is_some() => {}
             (Kind::Fault, _) if let Some((call, callee)) = call() => self.called(event.time, call, callee),

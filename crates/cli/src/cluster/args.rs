@@ -83,18 +83,48 @@ pub(crate) struct ReportArgs {
     /// Write a sweep's results to this file, one row per run
     #[arg(long, value_name = "FILE")]
     pub(crate) csv: Option<PathBuf>,
-    /// Also write a search's result to this file, as a self-contained HTML page
-    #[arg(long, value_name = "FILE", value_parser = report_file)]
-    pub(crate) report: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) findings: FindingArgs,
     #[command(flatten)]
     pub(crate) json: JsonArgs,
 }
 
+/// How the result of a search is told.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct FindingArgs {
+    /// Also print every step of a failure
+    #[arg(long)]
+    pub(crate) steps: bool,
+    /// Also print the counters of the search and of shrinking
+    #[arg(long)]
+    pub(crate) verbose: bool,
+    /// Also write a search's result to this file, as a self-contained HTML page
+    #[arg(long, value_name = "FILE", value_parser = report_file)]
+    pub(crate) report: Option<PathBuf>,
+    /// Call findings new, ongoing or gone by this report [default: the file that --report replaces]
+    #[arg(long, value_name = "FILE")]
+    pub(crate) previous: Option<PathBuf>,
+    /// Pass despite the finding of this name; repeatable, and implies --keep-going
+    #[arg(long, value_name = "NAME")]
+    pub(crate) accept: Vec<String>,
+    /// Also write a search's result to this file, as JUnit XML
+    #[arg(long, value_name = "FILE", value_parser = junit_file)]
+    pub(crate) junit: Option<PathBuf>,
+}
+
+fn report_file(text: &str) -> Result<PathBuf, String> {
+    output_file(text, "html")
+}
+
+fn junit_file(text: &str) -> Result<PathBuf, String> {
+    output_file(text, "xml")
+}
+
 /// Rejects a wrong path before the search has spent its time. The ending keeps `--report compose.yaml` from overwriting that.
-pub(crate) fn report_file(text: &str) -> Result<PathBuf, String> {
+fn output_file(text: &str, wanted: &str) -> Result<PathBuf, String> {
     let path = PathBuf::from(text);
-    if path.extension().is_none_or(|ending| ending != "html") || path.is_dir() {
-        return Err("name a file that ends in .html, such as report.html".into());
+    if path.extension().is_none_or(|ending| ending != wanted) || path.is_dir() {
+        return Err(format!("name a file that ends in .{wanted}, such as report.{wanted}"));
     }
     match path.parent().filter(|folder| !folder.as_os_str().is_empty() && !folder.is_dir()) {
         Some(folder) => Err(format!("there is no folder {}; create it first", folder.display())),

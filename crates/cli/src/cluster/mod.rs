@@ -339,7 +339,8 @@ impl<'a> Coordinator<'a> {
         match merged.map_err(|problems| if is_incomplete { Failure::run(problems) } else { problems.into() })? {
             Merged::Found(found) => {
                 let command = RowCommand::new(&workbench.gallery);
-                Reporter { title, command, args: report, workbench, interrupt: &interrupt }.report(&found)
+                let previous = search_report::previous_findings(&report.findings)?;
+                Reporter { title, command, args: report, previous, workbench, interrupt: &interrupt }.report(&found)
             }
             Merged::Swept(swept, runs) => sweep::report(&swept, &runs, report.csv.as_deref(), report.json, &interrupt),
         }

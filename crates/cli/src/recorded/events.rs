@@ -5,7 +5,7 @@ use rumormill_core::property::label;
 use rumormill_core::trace::{COMPLETED, Event, Kind, LABEL};
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 use rumormill_run::Workbench;
-use rumormill_trace::RunFile;
+use rumormill_trace::{Logs, Run, RunFile};
 
 use crate::interrupt::Interrupt;
 use crate::{Failure, output};
@@ -20,6 +20,41 @@ pub(super) fn print(run: &RunFile, workbench: &Workbench, interrupt: &Interrupt)
     };
     workbench.events(run, &mut print, &|| interrupt.is_asked()).map_err(Failure::run)?;
     output::line("");
+    Ok(())
+}
+
+/// Names the first event in which a replay differs from its recording. A report alone has no events.
+pub(super) fn print_first_difference(run: &Run, workbench: &Workbench, interrupt: &Interrupt) -> Result<(), Failure> {
+    let mut recorded = run.events().flatten().peekable();
+    if recorded.peek().is_none() || run.file().trace_forgotten > 0 {
+        output::line("To see where, replay the run's folder, which has its events.");
+        return Ok(());
+    }
+    // A recording cuts long texts short.
+    let is_same = |old: &Event, new: &Event| {
+        (old.time, old.peer, old.kind, old.other, &old.name) == (new.time, new.peer, new.kind, new.other, &new.name)
+            && old.text.strip_suffix('…').map_or(old.text == new.text, |start| new.text.starts_with(start))
+    };
+    let difference = std::cell::OnceCell::new();
+    let mut compare = |new: &Event| {
+        if difference.get().is_none() && recorded.next_if(|old| is_same(old, new)).is_none() {
+            _ = difference.set(new.clone());
+        }
+    };
+    let compared = workbench.events(run.file(), &mut compare, &|| interrupt.is_asked() || difference.get().is_some());
+    let events = [("recorded", recorded.next()), ("replayed", difference.into_inner())];
+    if events[1].1.is_none() {
+        compared.map_err(Failure::run)?;
+    }
+    if events.iter().all(|(_, event)| event.is_none()) {
+        output::line("The events are the same, so a message or a write has other bytes.");
+        return Ok(());
+    }
+    output::line("The first difference:");
+    let names = Logs::host_names(run);
+    for (side, event) in events {
+        output::line(&format!("{side}  {}", event.map_or("the run has ended".into(), |event| line(&event, &names))));
+    }
     Ok(())
 }
 

@@ -1,25 +1,33 @@
 //! `--report FILE`: writes the result of a search as a self-contained page.
 
 use std::path::Path;
+use std::sync::atomic::AtomicBool;
 
 use rumormill_core::Outcome;
 use rumormill_run::{Cell, Effect, Found, Order, Row, legend};
-use rumormill_trace::{Run, SearchPage, SearchRow};
+use rumormill_trace::{Finding, Run, SearchPage, SearchRow};
 
-use super::{Reporter, headline, program, shell_word, table, untried};
+use super::{Reporter, counters, findings, headline, pass, table, untried};
 use crate::{Failure, output, temp_dir};
 
 impl Reporter<'_> {
-    pub(super) fn write_page(&self, found: &Found, path: &Path) -> Result<(), Failure> {
+    pub(super) fn write_page(
+        &self,
+        found: &Found,
+        all: &[Finding],
+        doubt: Option<&str>,
+        path: &Path,
+    ) -> Result<(), Failure> {
         let mut page = SearchPage::default();
         page.title = self.title.into();
-        page.verdict = console::strip_ansi_codes(&headline(found)).into();
-        page.outcome = match &found.failure {
-            Some(failure) => Some(failure.outcome),
-            None if found.nondeterminism.is_some() => Some(Outcome::Failed),
-            None => (!found.cancelled && found.inconclusive.is_none()).then_some(Outcome::Completed),
+        page.verdict = headline(found, all);
+        page.outcome = match all.iter().any(findings::is_open) {
+            true => Some(found.failure.as_ref().map_or(Outcome::Failed, |failure| failure.outcome)),
+            false => (!found.cancelled && doubt.is_none()).then_some(Outcome::Completed),
         };
-        page.remarks.extend(found.inconclusive.iter().map(|why| format!("Inconclusive: {why}")));
+        page.remarks.extend(doubt.map(|why| format!("Inconclusive: {why}")));
+        page.remarks
+            .extend((found.cancelled && !found.causes.is_empty()).then(|| "The search was interrupted.".into()));
         page.remarks.extend(untried(found));
         page.remarks.extend(found.basis.iter().cloned());
         if let Some(table) = &found.table {
@@ -34,17 +42,14 @@ impl Reporter<'_> {
             page.legend = legend(table);
         }
         let folder = temp_dir::folder("report").map_err(Failure::run)?;
-        let saved = found.failure.as_ref().filter(|_| found.unsaved.is_none());
-        let run = saved.and_then(|failure| self.record(failure, folder.path()));
-        page.command = saved.map(|it| format!("{} run {}", program(), shell_word(&it.file.to_string_lossy())));
-        page.details = match &found.failure {
-            Some(failure) => {
-                let violation = failure.violation.iter().map(|it| failure.names.in_violation(&it.text));
-                Vec::from_iter(violation.chain(failure.error.clone()).chain(failure.explanation.clone())).join("\n")
-            }
-            None => found.summary.exercised(),
-        };
-        output::write_text(path, &page.html(run.as_ref()))
+        for finding in all {
+            let failure = findings::failures(found).find(|failure| failure.name == finding.name);
+            page.findings.push((finding.clone(), failure.and_then(|failure| self.record(failure, folder.path()))));
+        }
+        page.runs = findings::runs(found);
+        page.exercised = pass::lines(found).join("\n");
+        page.details = counters(found);
+        output::write_text(path, &page.html())
     }
 
     /// Records the shrunk run, whose diagrams the page shows.
@@ -52,7 +57,10 @@ impl Reporter<'_> {
         let mut order = Order::new(failure.file.to_string_lossy());
         order.seed = failure.seed;
         order.record = Some(folder.into());
-        let file = self.workbench.wait_for(self.workbench.resolve(order).ok()?, self.interrupt.flag())?;
+        // The first Ctrl-C has ended the search, and the second ends this process.
+        let never = AtomicBool::new(false);
+        let cancel = if self.interrupt.is_asked() { &never } else { self.interrupt.flag() };
+        let file = self.workbench.wait_for(self.workbench.resolve(order).ok()?, cancel)?;
         Run::open(&file.name, folder).ok()
     }
 }

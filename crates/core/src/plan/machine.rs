@@ -108,6 +108,9 @@ pub struct Situation {
     /// If so, the monotonic time at which that of this host ended. Only the peer knows it.
     #[serde(skip)]
     pub durable_until: Option<u64>,
+    /// That of the last [`Fault::Retime`].
+    #[serde(skip)]
+    pub timing: super::Timing,
 }
 
 impl Situation {

@@ -10,8 +10,17 @@ pub const REQUEST: &str = " asked: ";
 
 /// The names of the entries that a reader of a trace can pass over, since they only set up or prolong the run.
 #[doc(hidden)]
-pub const SCAFFOLDING: [&str; 8] =
-    ["wait", "await_ready", "file_system", "host_format", "first_start", "convergence", "event_limit", "shared_start"];
+pub const SCAFFOLDING: [&str; 9] = [
+    "retime",
+    "wait",
+    "await_ready",
+    "file_system",
+    "host_format",
+    "first_start",
+    "convergence",
+    "event_limit",
+    "shared_start",
+];
 
 /// The maximum number of peers that are listed individually.
 const SHOWN: usize = 8;
@@ -106,6 +115,7 @@ impl Fault {
             Self::HostFormat(_) => "host_format",
             Self::FirstStart(_) => "first_start",
             Self::Convergence(_) => "convergence",
+            Self::Retime(_) => "retime",
             Self::FinalReads(_) => "final_reads",
             Self::EventLimit { .. } => "event_limit",
             Self::SharedStart { .. } => "shared_start",
@@ -208,6 +218,7 @@ impl fmt::Display for Fault {
             Self::HostFormat(version) => write!(f, "hosts follow the rules of format {version}"),
             Self::FirstStart(start) => write!(f, "the first start of hosts is {}", start.name()),
             Self::Convergence(time) => write!(f, "updates have {} to spread before the final reads", span(*time)),
+            Self::Retime(timing) => write!(f, "the run goes on with timing {}", timing.0),
             Self::EventLimit { events } => write!(f, "the run may have {events} events"),
             Self::SharedStart { until, seeds } => write!(f, "{seeds} seeds share the start, until {}", span(*until)),
             Self::AwaitReady { .. } => f.write_str("the plan waits until the hosts are ready"),

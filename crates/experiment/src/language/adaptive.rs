@@ -97,6 +97,11 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         fault(Fault::Reseed { peers: read::peers(peers)?, seed })
     }
 
+    /// Gives the rest of the run another timing.
+    fn retime(timing: u32) -> anyhow::Result<Data> {
+        fault(Fault::Retime(rumormill_core::plan::Timing(timing)))
+    }
+
     /// Keeps the run from completing before this fault's time.
     fn wait() -> anyhow::Result<Data> {
         fault(Fault::Wait)

@@ -20,6 +20,15 @@ impl Digest {
         Self::finish(Sha256::new_with_prefix(bytes))
     }
 
+    pub fn of_stream(input: &mut impl Read) -> io::Result<Self> {
+        let mut hash = Sha256::new();
+        let mut buffer = vec![0; super::stream::BUFFER_BYTES];
+        while let count @ 1.. = input.read(&mut buffer)? {
+            hash.update(&buffer[..count]);
+        }
+        Ok(Self::finish(hash))
+    }
+
     fn finish(hash: Sha256) -> Self {
         Self(hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect())
     }

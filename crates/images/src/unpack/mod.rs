@@ -17,12 +17,14 @@ mod stream;
 #[cfg(test)]
 mod tests;
 mod transfer;
+mod writing;
 
 use std::fmt::Display;
 use std::io;
 
 pub use cache::{Cache, Cached};
 pub(crate) use store::Lock;
+pub use writing::write_image;
 
 /// Receives a line for the user before each slow step.
 type Progress<'a> = &'a mut dyn FnMut(&str);

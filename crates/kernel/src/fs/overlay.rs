@@ -24,6 +24,16 @@ pub trait Lower {
 
     /// Returns `length` bytes of a file, or fewer at its end.
     fn read(&mut self, path: &[u8], offset: usize, length: usize) -> Result<Vec<u8>, Errno>;
+
+    /// Whether the dynamic loader of a program must come from this layer, and not from the real root.
+    fn has_own_loaders(&self) -> bool {
+        false
+    }
+
+    /// Returns the path under which a program is started, if that is not the one by which it was found.
+    fn start_of(&self, _program: &[u8]) -> Option<Vec<u8>> {
+        None
+    }
 }
 
 /// A node of the lower layer. It has nothing that depends on when or by whom the node was installed.

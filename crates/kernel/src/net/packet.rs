@@ -2,6 +2,7 @@
 
 #[cfg(feature = "capture")]
 mod ip;
+mod words;
 
 use std::fmt::{self, Debug, Display};
 use std::net::IpAddr;
@@ -125,6 +126,7 @@ impl Wire for Packet {
             Body::PortUnreachable | Body::Icmp { .. } => return None,
         };
         let is_text = http_kind(data).is_some() || readable(data).is_some();
+        let shown = words::of(&rumormill_core::secrets::mask_bytes(data), is_text).unwrap_or(shown);
         Some(if is_text { Payload::Text(shown) } else { Payload::Binary(shown) })
     }
 }
@@ -190,6 +192,11 @@ fn quoted(data: &[u8], f: &mut fmt::Formatter<'_>) -> fmt::Result {
     match readable(data) {
         Some(text) => {
             write!(f, "`{}`", text.escape_debug().to_string().replace("\\\"", "\""))
+        }
+        _ if data.len() > SHOWN_MAX
+            && let Some(words) = words::of(data, false) =>
+        {
+            f.write_str(&words)
         }
         _ if data.len() <= SHOWN_MAX => write!(f, "b\"{}\"", data.escape_ascii()),
         _ => write!(f, "b\"{}\"… ({} bytes)", data[..SHOWN_MAX].escape_ascii(), data.len()),

@@ -75,7 +75,15 @@ impl ExploreJob {
         // Seeds of whole services take long, and would hold back a table that already shows a failure.
         let all = compose_file.is_none();
         let search = Search { seeds, threads: super::threads(), folder: &dirs.experiments, all };
-        let found = workbench.search(order, &search, Effort::default(), |step| self.on_step(step), job.cancel());
+        // The page has a square for each seed, and follows the shrinking of the first failure.
+        let mut effort = Effort::default();
+        effort.is_guided = !all;
+        let first_failure = std::sync::OnceLock::new();
+        let show = |step| match step {
+            Step::Shrinking { seed, .. } if *first_failure.get_or_init(|| seed) != seed => {}
+            step => self.on_step(step),
+        };
+        let found = workbench.search(order, &search, effort, show, job.cancel());
         let found = found.map_err(|problems| problems.to_string())?;
         self.lock().table = found.table.zip(compose_file).map(|(table, experiment)| table_json(&table, &experiment));
         self.lock().basis = found.basis;

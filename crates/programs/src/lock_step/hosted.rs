@@ -1,12 +1,13 @@
 //! Runs a peer of a lock-step child as a supervised process. The child only checks the states that it reports.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use rumormill_core::facts::Complaint;
 use rumormill_core::{Context, ParameterError, Parameters, PeerId, Rng};
 use rumormill_sim::lock_step::wire::{Effect, Handle, Reply};
-use rumormill_supervisor::{Code, Deployment, Environment, Reaction, Stimulus, Supervised};
+use rumormill_supervisor::{Code, Deployment, Installation, Reaction, Stimulus, Supervised};
 use serde::{Deserialize, Serialize};
 use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
@@ -49,19 +50,43 @@ enum Report {
     Returned,
 }
 
+/// Returns the files of a program's hosts, and the program with the paths that it has there.
+fn with_fixed_paths(program: &HostedProgram) -> (Installation, HostedProgram) {
+    let folder = Path::new(&program.target).parent().unwrap_or(Path::new("/"));
+    let prefix = Path::new(&program.interpreter).ancestors().nth(2).unwrap_or(Path::new("/usr"));
+    let installation = Installation::with_prefix(folder, prefix);
+    // A virtual environment names the standard library by its real path.
+    let is_of_base = |path: &str| path.contains("/lib/python3") && !Path::new(path).starts_with(prefix);
+    let in_host = |path: &str| if is_of_base(path) { path.into() } else { installation.in_host(path) };
+    let mut greeting: Value = serde_json::from_str(&program.greeting).unwrap_or_default();
+    for list in ["path", "files"] {
+        for path in greeting[list].as_array_mut().into_iter().flatten() {
+            *path = in_host(path.as_str().unwrap_or_default()).into();
+        }
+    }
+    let mut variables = program.variables.clone();
+    for folders in variables.values_mut() {
+        *folders = Vec::from_iter(folders.split(':').map(in_host)).join(":");
+    }
+    let (interpreter, target) = (in_host(&program.interpreter), in_host(&program.target));
+    let fixed = HostedProgram { interpreter, target, variables, greeting: greeting.to_string() };
+    (installation, fixed)
+}
+
 impl Supervisors {
     pub(super) fn new(program: &HostedProgram, timeout: Duration, snapshot_memory: usize) -> Self {
-        let invocation = python::of_hosts(program.interpreter.clone(), &program.target);
+        let (installation, program) = with_fixed_paths(program);
+        let invocation = python::of_hosts(program.interpreter, &program.target);
         let mut programs = Deployment::hosting(Code {
             command: invocation.command,
-            environment: program.variables.clone().into_iter().chain(invocation.environment).collect(),
+            environment: program.variables.into_iter().chain(invocation.environment).collect(),
             greeting: format!("{}\n", program.greeting),
             switch_points: Arc::default(),
             timeout,
             timeout_setting: "`timeout` in the experiment",
         });
         // The child has named all that a host needs. Other variables would move its objects, and so reorder sets.
-        programs.inherit(Environment::default());
+        programs.install(installation);
         programs.set_snapshot_memory(snapshot_memory);
         Self(programs.into())
     }

@@ -4,6 +4,10 @@ mod checks;
 mod counterexample;
 mod lookup;
 mod own_projects;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub(crate) mod packed;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub(crate) mod packing;
 mod program;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod supervised;

@@ -1,7 +1,7 @@
-//! Remembers, in the user's cache, the experiments that this user's own commands have made of Compose files.
+//! Remembers, in the user's cache, the Compose files and the saved failures that this user's own commands have run.
 //!
-//! Options and variables shape such an experiment, so the file alone does not show that a recorded run's copy is the
-//! user's own. A copy that is remembered here is.
+//! Options and variables shape the experiment of a Compose file, and a failure can lie anywhere. So no local file shows
+//! that a recorded run's copy is the user's own. A copy that is remembered here is.
 
 use std::path::PathBuf;
 
@@ -9,21 +9,33 @@ use rumormill_core::coverage::hash;
 use rumormill_experiment::{Experiment, Program};
 use rumormill_images::Cache;
 
-/// Two copies of a project can have the same source, so the working directory is a part of the key.
-fn place_of(source: &str) -> Option<PathBuf> {
+/// Returns where a source is remembered. Two copies of a project can have the same, so the first place depends on the
+/// working directory. The second has the last copy, for a report that was downloaded to another folder.
+fn places_of(source: &str) -> Option<[PathBuf; 2]> {
     let folder = Cache::of_user().ok()?.folder().with_file_name("projects");
-    Some(folder.join(format!("{:016x}", hash(&(std::env::current_dir().ok()?, source)))))
+    let keys = [hash(&(std::env::current_dir().ok()?, source)), hash(source)];
+    Some(keys.map(|key| folder.join(format!("{key:016x}"))))
 }
 
 /// If this fails, the experiment of a recorded run is only looked for among the local files.
 pub(super) fn remember(experiment: &Experiment) -> Option<()> {
-    let file = std::path::absolute(experiment.path.as_ref().filter(|_| experiment.is_compose_file())?).ok()?;
-    let place = place_of(&experiment.source).filter(|place| !place.exists())?;
-    std::fs::create_dir_all(place.parent()?).ok()?;
-    rumormill_fs::replace(&place, serde_json::to_vec(&(file, &*experiment.source)).ok()?).ok()
+    let is_failure = experiment.is_saved_run() && Program::is_named_by(&experiment.source);
+    let file =
+        std::path::absolute(experiment.path.as_ref().filter(|_| is_failure || experiment.is_compose_file())?).ok()?;
+    let entry = serde_json::to_vec(&(file, &*experiment.source)).ok()?;
+    for place in places_of(&experiment.source)?.iter().take(if is_failure { 2 } else { 1 }) {
+        if std::fs::read(place).ok().as_ref() != Some(&entry) {
+            std::fs::create_dir_all(place.parent()?).ok()?;
+            rumormill_fs::replace(place, &entry).ok()?;
+        }
+    }
+    Some(())
 }
 
 pub(super) fn program_with(name: &str, source: &str) -> Option<Program> {
-    let (file, known): (PathBuf, String) = serde_json::from_slice(&std::fs::read(place_of(source)?).ok()?).ok()?;
-    Experiment::read(name, Some(known).filter(|known| known == source)?, Some(file)).ok()?.program()
+    places_of(source)?.iter().find_map(|place| {
+        let (file, known): (PathBuf, String) = serde_json::from_slice(&std::fs::read(place).ok()?).ok()?;
+        let known = Some(known).filter(|known| known == source && file.exists())?;
+        Experiment::read(name, known, Some(file)).ok()?.program()
+    })
 }

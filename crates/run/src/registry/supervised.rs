@@ -1,7 +1,7 @@
 //! Unmodified programs in virtual time, which an experiment names with `servers(..)` or `maelstrom(..)`.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
@@ -11,7 +11,7 @@ use rumormill_core::property::Property;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Duration, ParameterError, Parameters, Wire};
 use rumormill_experiment::{Program, ProgramKind};
-use rumormill_images::Cache;
+use rumormill_images::{Cache, Image};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::inquiry::{Answer, Inquiry};
 use rumormill_programs::lock_step::{TIMEOUT, intern};
@@ -19,7 +19,8 @@ use rumormill_sim::search::{Subject, shell_word};
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
 use rumormill_supervisor::{
-    Config, Deployment, Environment, Message, Supervised, await_last_entry, await_ready, inquire, share_start,
+    Config, Deployment, Environment, Installation, Message, Supervised, await_last_entry, await_ready, inquire,
+    share_start,
 };
 use serde_json::{Map, Value, json};
 
@@ -31,6 +32,12 @@ const HASHES: &str = "hashes";
 
 /// The argument in which it has the variables that its programs inherited.
 const INHERITED: &str = "inherited";
+
+/// The argument that says that its hosts have fixed paths. Those of release 0.1.3 and earlier saw the real ones.
+const FIXED_PATHS: &str = "fixed_paths";
+
+/// What the name of an image begins with among the hashes.
+const IMAGE: &str = "the image ";
 
 /// The approximate memory use of a small program.
 const STATE_BYTES: usize = 10 << 20;
@@ -44,78 +51,140 @@ struct Entry {
     warnings: Vec<String>,
 }
 
-pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str)) -> Result<Arc<dyn Runnable>, String> {
-    let saved_hashes = program.arguments.remove(HASHES).unwrap_or_default();
-    let saved = program.arguments.remove(INHERITED).map(serde_json::from_value::<Environment>).transpose();
-    let saved = saved.map_err(|error| format!("{INHERITED}: {error}"))?;
-    let mut images = BTreeMap::new();
-    let mut open = |reference: &str, folder: &Path| {
-        let open = || Cache::of_user()?.open(reference, folder, &mut |progress| note(progress));
-        // A saved failure needs no archive while the cache has its image.
-        let saved = || {
-            Cache::of_user()
-                .ok()?
-                .open(saved_hashes[format!("the image {reference}")].as_str()?, folder, &mut |_| {})
-                .ok()
+/// What a saved failure has recorded of its programs.
+struct Saved {
+    hashes: Value,
+    variables: Option<Environment>,
+    has_real_paths: bool,
+}
+
+impl Saved {
+    fn take_from(program: &mut Program) -> Result<Self, String> {
+        let hashes = program.arguments.remove(HASHES).unwrap_or_default();
+        let variables = program.arguments.remove(INHERITED).map(serde_json::from_value).transpose();
+        let has_real_paths = program.arguments.remove(FIXED_PATHS).is_none() && !hashes.is_null();
+        Ok(Self { hashes, variables: variables.map_err(|error| format!("{INHERITED}: {error}"))?, has_real_paths })
+    }
+}
+
+/// Reads the programs of an experiment, and opens each of their images once.
+struct Loader<'a> {
+    saved: &'a Saved,
+    /// The cache of a pack, which has all its images.
+    packed: Option<Cache>,
+    images: BTreeMap<(String, PathBuf), Result<Arc<Image>, String>>,
+    snapshot_memory: usize,
+    note: fn(&str),
+}
+
+impl Loader<'_> {
+    fn open(&mut self, reference: &str, folder: &Path) -> Result<Arc<Image>, String> {
+        let note = self.note;
+        let digest = self.saved.hashes[format!("{IMAGE}{reference}")].as_str();
+        let open = || match self.packed.as_ref().zip(digest) {
+            Some((cache, digest)) => cache.open(digest, folder, &mut |_| {}),
+            // A saved failure needs no archive while the cache has its image.
+            None => Cache::of_user()?.open(reference, folder, &mut |progress| note(progress)).or_else(|why| {
+                let saved = digest.and_then(|digest| Cache::of_user().ok()?.open(digest, folder, &mut |_| {}).ok());
+                saved
+                    .inspect(|_| note(&format!("using the saved failure's image from the cache, because {why}")))
+                    .ok_or(why)
+            }),
         };
-        images
-            .entry((reference.to_string(), folder.to_path_buf()))
-            .or_insert_with(|| {
-                open().or_else(|why| {
-                    saved()
-                        .inspect(|_| note(&format!("using the saved failure's image from the cache, because {why}")))
-                        .ok_or(why)
-                })
-            })
-            .clone()
-    };
-    let mut read = |program: &Program, environment: &Environment| {
+        self.images.entry((reference.into(), folder.into())).or_insert_with(open).clone()
+    }
+
+    fn read(&mut self, program: &Program, installation: &Installation) -> Result<Arc<Deployment>, String> {
         let (arguments, timeout) = (program.arguments_with_secrets()?, program.timeout.unwrap_or(TIMEOUT));
+        let folder = &program.folder;
         let mut programs = match program.kind {
-            ProgramKind::Servers => Deployment::servers(arguments, &program.folder, timeout, &mut open),
-            _ => rumormill_programs::maelstrom::deploy(program.command.clone(), arguments, &program.folder, timeout),
+            ProgramKind::Servers => {
+                let open = &mut |reference: &str, folder: &Path| self.open(reference, folder);
+                Deployment::servers_on(installation.clone(), arguments, folder, timeout, open)
+            }
+            _ => rumormill_programs::maelstrom::deploy(program.command.clone(), arguments, folder, timeout),
         }?;
         if let Some(programs) = Arc::get_mut(&mut programs) {
-            programs.inherit(environment.clone());
-            programs.set_snapshot_memory(snapshot_memory);
+            programs.install(installation.clone());
+            programs.set_snapshot_memory(self.snapshot_memory);
         }
-        Ok::<_, String>(programs)
+        Ok(programs)
+    }
+}
+
+pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str)) -> Result<Arc<dyn Runnable>, String> {
+    let saved = Saved::take_from(&mut program)?;
+    let (packed, cache) = super::packed::contents_around(&program.folder)?.unzip();
+    let mut loader = Loader { saved: &saved, packed: cache, images: BTreeMap::new(), snapshot_memory, note };
+    let mut installation = match packed {
+        Some(packed) => packed,
+        None if saved.has_real_paths => Installation::with_real_paths(&program.folder, Environment::current()),
+        None => Installation::new(&program.folder, &Environment::current()),
     };
-    let mut environment = Environment::current();
-    let mut programs = read(&program, &environment)?;
+    let mut programs = loader.read(&program, &installation)?;
     // A saved failure has all that its release has learned from trials.
-    while programs.needs_trial() && saved_hashes.is_null() {
+    while programs.needs_trial() && saved.hashes.is_null() {
         let learned = try_out(&program, &programs, note)?;
         program.arguments.extend(learned);
-        programs = read(&program, &environment)?;
-    }
-    if !programs.inherits() {
-        environment = Environment::default();
+        programs = loader.read(&program, &installation)?;
     }
     let mut warnings = programs.warnings();
     let hashes = programs.hashes();
-    // The saved PATH repeats the run exactly. But if the current one leads to other programs, those may be the fix.
-    let restored = saved.as_ref().map(|saved| environment.clone().with_path_of(saved)).filter(|it| *it != environment);
-    if let Some(restored) = restored
-        && let candidate = read(&program, &restored)?
+    // The saved PATH repeats such a run exactly. But if the current one leads to other programs, those may be the fix.
+    let with_saved_path = saved.variables.as_ref().map(|saved| installation.variables.clone().with_path_of(saved));
+    if let Some(restored) = with_saved_path.filter(|it| saved.has_real_paths && *it != installation.variables)
+        && let restored = Installation::with_real_paths(&program.folder, restored)
+        && let candidate = loader.read(&program, &restored)?
         && candidate.hashes() == hashes
     {
         warnings.push(
             "PATH has changed since this failure was saved; both find the same programs, so the saved one is used"
                 .into(),
         );
-        (environment, programs) = (restored, candidate);
+        (installation, programs) = (restored, candidate);
     }
+    let variables = if programs.inherits() { installation.variables } else { Environment::default() };
     let hashes = json!(hashes);
-    let changed = saved_hashes.as_object().into_iter().flatten().filter(|(name, hash)| hashes[name] != **hash);
+    let changed = saved.hashes.as_object().into_iter().flatten().filter(|(name, hash)| hashes[name] != **hash);
     let mut changes: Vec<String> = changed.map(|(name, _)| format!("{name} has changed")).collect();
     warnings.extend(changes.iter().map(|it| format!("{it} since this failure was saved, so the run may differ")));
-    for change in saved.iter().flat_map(|saved| environment.changes_since(saved)) {
+    for change in saved.variables.iter().flat_map(|saved| variables.changes_since(saved)) {
         warnings.push(format!("{change} now, so the run may differ from the saved one"));
         changes.push(change);
     }
-    program.arguments.extend([(HASHES.into(), hashes), (INHERITED.into(), json!(environment))]);
+    program.arguments.extend([(HASHES.into(), hashes), (INHERITED.into(), json!(variables))]);
+    program.arguments.extend((!saved.has_real_paths).then(|| (FIXED_PATHS.into(), true.into())));
     Ok(Arc::new(Entry { program, programs, changes, warnings }))
+}
+
+/// The programs of a saved failure, with a record of the files that they use.
+pub(super) struct Recording {
+    pub protocol: Arc<dyn Runnable>,
+    pub installation: Installation,
+    /// See [`Deployment::copied_paths`].
+    pub copied_paths: Vec<String>,
+    /// The digests of the containers' images, by their names.
+    pub images: BTreeMap<String, String>,
+}
+
+pub(super) fn load_recording(mut program: Program) -> Result<Recording, String> {
+    let saved = Saved::take_from(&mut program)?;
+    let installation = Installation::new(&program.folder, &Environment::current()).recording();
+    let mut loader = Loader { saved: &saved, packed: None, images: BTreeMap::new(), snapshot_memory: 0, note: |_| {} };
+    let programs = loader.read(&program, &installation)?;
+    let mut images = BTreeMap::new();
+    for (name, hash) in programs.hashes() {
+        let Some(image) = name.strip_prefix(IMAGE) else { continue };
+        if saved.hashes[&name] != *hash {
+            return Err(format!(
+                "{name} has changed since this failure was saved; search again, and pack that failure"
+            ));
+        }
+        images.insert(image.into(), hash);
+    }
+    let copied_paths = programs.copied_paths();
+    let protocol = Arc::new(Entry { program, programs, changes: Vec::new(), warnings: Vec::new() });
+    Ok(Recording { protocol, installation, copied_paths, images })
 }
 
 /// The arguments that a trial fills in.
@@ -289,7 +358,8 @@ impl Runnable for Entry {
             .configured_by(move |it| warm.config(it).map(Config::reusing), &self.programs.properties())
             .with_derived_coverage(self.programs.coverage())
             .audited_by::<Supervised>(move |it| cold.config(it));
-        Some(subject.sampling(&RUNTIME_PROPERTIES).in_own_processes(no_fields).hiding_idle_steps())
+        let subject = subject.sampling(&RUNTIME_PROPERTIES).in_own_processes(no_fields).hiding_idle_steps();
+        Some(subject.with_waits(|host| host.downcast_ref::<Supervised>()?.waits()))
     }
 
     fn program(&self) -> Option<&Program> {
@@ -305,7 +375,7 @@ impl Runnable for Entry {
     }
 
     fn test_line(&self, file: &Path) -> Option<String> {
-        Some(format!("rumormill run --no-record {}", shell_word(&format!("{}.star", file.display()))))
+        Some(format!("rumormill verify {}", shell_word(&format!("{}.star", file.display()))))
     }
 
     fn judge(&self, names: &[String]) -> TraceChecker {

@@ -56,7 +56,7 @@ pub(super) struct ActiveFinalReads {
     /// Those of `peers` that have declared themselves clients of the service.
     clients: BTreeMap<u32, Client>,
     /// Whether the reads wait for the other entries of an adaptive plan. In a concrete plan they keep their time.
-    is_postponed: bool,
+    pub(super) is_postponed: bool,
     has_begun: bool,
     has_given_up: bool,
     due: Option<u64>,

@@ -3,6 +3,7 @@
 use std::mem::take;
 use std::time::Duration;
 
+use rumormill_check::workload::success_of;
 use rumormill_core::Rng;
 use rumormill_core::facts::{Complaint, Site};
 use rumormill_core::plan::{Fault, Intercept, Peers, SiteSet, Timed};
@@ -11,7 +12,7 @@ use rumormill_core::trace::{COMPLETED, STOP_FAULTS};
 
 use super::final_reads::ActiveFinalReads;
 use super::nemesis::ActiveNemesis;
-use super::{Armed, Director, Readiness, template};
+use super::{Armed, Cue, Director, Follower, Readiness, template};
 use crate::event::Observed;
 use crate::steering::{Aimed, Decisions, InFlight, RunView, Signal, Steering, one};
 
@@ -22,6 +23,7 @@ impl Steering for Director {
         self.failure = readiness.overrun(delay).map(Complaint::invalid);
         self.shared_until = self.shared_until.map(|until| readiness.shared_until(until, delay));
         self.final_reads.iter_mut().for_each(|final_reads| final_reads.postpone(nanos(delay), time + 1));
+        self.follower.iter_mut().for_each(|follower| follower.postpone(nanos(delay)));
         readiness.delayed_by(delay).for_each(|timed| self.add(timed));
         let (seed, style) = self.reseeding;
         self.reseed(seed, time + 1, None);
@@ -38,6 +40,7 @@ impl Steering for Director {
 
     fn is_busy(&self) -> bool {
         self.readiness.is_some()
+            || self.follower.iter().any(|follower| follower.due().is_some())
             || self.nemeses.iter().any(ActiveNemesis::is_busy)
             || self.final_reads.iter().any(|reads| reads.due().is_some())
     }
@@ -72,6 +75,9 @@ impl Steering for Director {
             } else {
                 self.missed.push(Timed { at: Duration::from_nanos(at), fault: aimed });
             }
+        }
+        if let Some(follower) = self.follower.as_mut().filter(|_| self.readiness.is_none()) {
+            follower.wake(time, &mut self.decided);
         }
         self.quiet.wake(time, run_view, &mut self.finals);
         self.suspend_nemeses(time);
@@ -127,6 +133,7 @@ impl Steering for Director {
 
     fn noted(&mut self, time: u64, peer: u32, note: &Observed) {
         if note.name == COMPLETED {
+            self.hear(time, || Some(Cue::Replied { id: note.value, is_success: success_of(&note.text) == Some(true) }));
             self.clients.iter_mut().for_each(|clients| clients.completed(time, note.value));
         } else if note.name == STOP_FAULTS && self.servers.is_some() {
             self.quiet.ask(time, peer, note.value);
@@ -141,11 +148,13 @@ impl Steering for Director {
 
     fn watches_sends(&self, time: u64) -> bool {
         !self.triggers.is_empty()
+            || self.listens(time)
             || self.muted.1 == time
             || self.nemeses.iter().any(|nemesis| nemesis.watches_signals(time))
     }
 
     fn signal(&mut self, time: u64, peer: u32, signal: Signal<'_>, flight: Option<InFlight>) {
+        self.hear(time, || Cue::of(peer, signal, flight));
         if let Signal::Entered(state) = signal {
             self.exited(peer, Some(state));
             self.roles.entry(peer).or_default().push(state.into());
@@ -165,6 +174,7 @@ impl Steering for Director {
 
     fn outstanding(&self) -> Vec<Timed> {
         let faults = self.decided.iter().cloned().chain(self.nemeses.iter().flat_map(ActiveNemesis::outstanding));
+        let faults = faults.chain(self.active_follower().into_iter().flat_map(Follower::outstanding));
         faults.map(|(at, fault)| Timed { at: Duration::from_nanos(at), fault }).collect()
     }
 
@@ -194,6 +204,7 @@ impl Steering for Director {
     }
 
     fn visited(&mut self, time: u64, peer: u32, site: &Site, aimed: Option<Aimed>) {
+        self.hear(time, || Some(Cue::Visited { peer, site: site.name().into() }));
         self.note_visit(time, peer, site, aimed);
     }
 

@@ -27,7 +27,7 @@ impl Need {
     pub fn of(fault: &Fault) -> Self {
         match fault {
             Fault::Crash { .. } | Fault::Restart { disk: DiskFate::Kept, .. } => Self::Crashes,
-            Fault::EventLimit { .. } => Self::Nothing,
+            Fault::EventLimit { .. } | Fault::Retime(_) => Self::Nothing,
             Fault::Intercept { action: Intercept::DuplicateNext(_), .. } => Self::Duplicates,
             Fault::Clients(_) => Self::Operations,
             Fault::Clock { .. } => Self::NoClocks,

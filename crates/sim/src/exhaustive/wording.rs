@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use rumormill_core::explanation::SCREEN_LINES;
 use rumormill_core::property::{label, labels};
 
 use super::{Counterpath, Extent, Verdict};
@@ -18,6 +19,9 @@ fn counted(number: u64, noun: &str) -> String {
 fn numbered(steps: &[String]) -> impl Iterator<Item = String> {
     (1..).zip(steps).map(|(number, step)| format!("{number:3}  {step}"))
 }
+
+/// The lines of a screen before and after the events of a counterexample.
+const OTHER_LINES: usize = 9;
 
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -41,7 +45,10 @@ impl Verdict {
             format!("A shortest path within {budgets} has {length} after the starts ({states}).\n")
         });
         match &self.counterexample {
-            Some(found) => lines.extend(found.explanation.iter().cloned()),
+            Some(found) => {
+                let screen = found.story.screen("", "", SCREEN_LINES - OTHER_LINES);
+                lines.extend(screen.into_iter().skip(1));
+            }
             None => {
                 lines.extend(numbered(steps));
                 lines.push(

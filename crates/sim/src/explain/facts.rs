@@ -20,7 +20,7 @@ pub(super) struct Operation {
     pub invoked: u64,
     pub reply: Option<Reply>,
     /// The peer that has begun it, unless it is a client's call. Each peer numbers its own operations.
-    owner: Option<u32>,
+    pub owner: Option<u32>,
 }
 
 pub(super) struct Reply {
@@ -52,6 +52,8 @@ pub(super) struct Facts {
     pub operations: BTreeMap<u64, Operation>,
     pub output: Output,
     pub commands: Commands,
+    /// Each call of a client, by its id: the client, the time of the call, and that of its reply.
+    pub calls: BTreeMap<u64, (u32, u64, Option<u64>)>,
     cited: BTreeSet<u64>,
     /// The clients' writes of registers that are not cited.
     other_writes: BTreeMap<u64, Operation>,
@@ -73,6 +75,9 @@ impl Facts {
             (Kind::Note, "" | GAVE_UP) => self.output.add(time, peer, Author::of(&event.name, event.value), text),
             (Kind::Note, INVOKED) => self.invoke(event.value, text, time, Some(peer)),
             (Kind::Note, name @ (COMPLETED | RETURNED | FAILED)) => {
+                if let Some((.., replied)) = self.calls.get_mut(&event.value).filter(|_| name == COMPLETED) {
+                    replied.get_or_insert(time);
+                }
                 if let Some(operation) =
                     self.operations.get_mut(&event.value).or(self.other_writes.get_mut(&event.value))
                     && operation.owner.map_or(name == COMPLETED, |owner| owner == peer)
@@ -82,7 +87,8 @@ impl Facts {
                 }
             }
             (Kind::Fault, _) => {
-                if let Some((call, _)) = ClientCall::in_event(event) {
+                if let Some((call, client)) = ClientCall::in_event(event) {
+                    self.calls.extend(client.map(|client| (call.id, (client, time, None))));
                     self.invoke(call.id, call.operation, time, None);
                 }
             }

@@ -22,7 +22,7 @@ const ITEMS_MAX: usize = 12;
 const WRITES_MAX: usize = 4;
 
 /// What precedes a note that the nearest passing run lacks.
-pub(super) const MARK: &str = "! ";
+const MARK: &str = "! ";
 
 /// The maximum number of characters shown of a field's value, or of a message whose delivery is not shown.
 const VALUE_MAX: usize = 240;
@@ -38,7 +38,7 @@ pub(super) fn seconds(time: u64) -> String {
 }
 
 /// For example `1 fault` or `2 faults`.
-pub(super) fn counted(count: usize, noun: &str) -> String {
+pub(crate) fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
@@ -52,19 +52,12 @@ pub(super) fn shorten_to(text: &str, limit: usize) -> String {
 
 /// Describes a single step, without cross-references to other steps.
 pub(super) fn alone(run: &Recorded, step: &Step) -> explanation::Step {
-    narrate(run, run, None, &[], step)
+    narrate(run, None, &[], step)
 }
 
-/// Describes one of the `shown` steps of `run`. Names and message losses are looked up in `whole`, the original run.
-/// Notes that the `passing` run lacks are marked.
-pub(super) fn narrate(
-    run: &Recorded,
-    whole: &Recorded,
-    passing: Option<&Output>,
-    shown: &[Step],
-    step: &Step,
-) -> explanation::Step {
-    let names = &whole.facts.names;
+/// Describes one of the `shown` steps of `run`. Notes that the `passing` run lacks are marked.
+pub(super) fn narrate(run: &Recorded, passing: Option<&Output>, shown: &[Step], step: &Step) -> explanation::Step {
+    let names = &run.facts.names;
     let name = names.of(step.peer);
     let peer = step.peer;
     let journal = &run.journal;
@@ -116,7 +109,7 @@ pub(super) fn narrate(
             format!("{name} receives{again} from {}{}", names.of(from), sent.unwrap_or_default())
         }
     };
-    told.effects = effects(&details, whole, shown, step);
+    told.effects = effects(&details, run, shown, step);
     let more = [(details.changes.len(), "changes"), (told.effects.len(), "effects")];
     told.effects.truncate(ITEMS_MAX);
     let more = more.iter().filter(|(count, _)| *count > ITEMS_MAX);

@@ -65,7 +65,10 @@ impl Reducer<'_> {
             Input::Fault(_) if self.has_sessions => matches!(self.explainer.fault(step), Some(Fault::Request { .. })),
             _ => {
                 !step.is_lifecycle()
-                    && !matches!(self.explainer.fault(step), Some(Fault::Set { .. } | Fault::EventLimit { .. }))
+                    && !matches!(
+                        self.explainer.fault(step),
+                        Some(Fault::Set { .. } | Fault::EventLimit { .. } | Fault::Retime(_))
+                    )
             }
         }
     }

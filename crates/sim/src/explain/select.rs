@@ -8,7 +8,7 @@ use rumormill_core::time::nanos;
 
 use super::journal::{Input, Journal, Step};
 use super::narrate::counted;
-use super::{Explainer, Recorded, STEPS_MAX, rank, routine, story};
+use super::{Explainer, Recorded, STEPS_MAX, exchanges, rank, routine};
 use crate::recoveries::is_input;
 
 /// The maximum number of faults to show when no replay has confirmed that they are needed for the failure.
@@ -40,7 +40,7 @@ impl Explainer<'_> {
             // A machine has a step of its own when it is killed.
             Some(Fault::Kill { .. }) => self.settings.plan.file_system().is_none(),
             Some(fault) if fault.is_setting() => false,
-            Some(Fault::AwaitReady { .. }) => false,
+            Some(Fault::AwaitReady { .. } | Fault::Retime(_)) => false,
             Some(Fault::Wait | Fault::DropInFlight | Fault::Link { .. } | Fault::Conditions(_)) => false,
             Some(Fault::FaultPoint { .. } | Fault::Strike { .. } | Fault::Reseed { .. }) => false,
             Some(Fault::Intercept { action, .. }) => {
@@ -59,7 +59,10 @@ impl Explainer<'_> {
                 Input::Request(_) => step.time == operation.invoked,
                 _ => operation.reply.as_ref().is_some_and(|reply| (reply.time, reply.peer) == (step.time, step.peer)),
             };
-            let exchange = story::last_exchange(&whole.journal, operation).into_iter().flatten();
+            let exchange = exchanges::of(whole, operation)
+                .pop()
+                .into_iter()
+                .flat_map(|it| it.requests.into_iter().chain(it.answer));
             ids.extend(whole.journal.steps.iter().filter(is_own).chain(exchange).map(|step| step.id));
         }
         ids

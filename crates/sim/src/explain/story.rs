@@ -1,97 +1,112 @@
-//! Tells a failure in a few lines: the cited operations, the faults, what they destroyed, and unusual output.
+//! Picks the events that matter: the cause, the cited operations, the faults, what they destroyed, and unusual output.
 //!
-//! Each line is a fact of the whole run. Which facts are told is a heuristic, so no line claims to be the cause.
+//! Each is a fact of the whole run. Only the cause is measured; which other facts are told is a heuristic.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use rumormill_core::explanation;
+use rumormill_core::Instant;
+use rumormill_core::explanation::{Explanation, Highlight};
 use rumormill_core::facts::health::FaultsEnded;
-use rumormill_core::facts::{Author, ClientCall, FileChange, LostChange};
+use rumormill_core::facts::{Author, ClientCall, FileChange, Harm, LostChange};
 use rumormill_core::plan::{DiskFate, Fault};
-use rumormill_core::property::label;
 use rumormill_core::time::nanos;
 
-use super::facts::Operation;
-use super::journal::{Input, Journal, Step};
+use super::cause::Cause;
+use super::exchanges::{self, Exchange};
+use super::journal::{Input, Step};
 use super::losses::Loss;
-use super::narrate::{self, MARK, counted, seconds, shorten_to};
+use super::narrate::{self, counted, seconds, shorten_to};
 use super::output::{Line, most_telling, weight};
-use super::turning_point::TurningPoint;
-use super::{Explainer, Recorded};
-use crate::recoveries::is_input;
+use super::{Explainer, Recorded, wording};
+use crate::engine::TypedControl;
+use crate::recoveries::{is_input, is_recovery};
 use crate::search::gravity::Gravity;
 
 // How many facts of each kind are told. The last line counts the others.
 const OPERATIONS_MAX: usize = 4;
+const EXCHANGES_MAX: usize = 8;
 const FAULTS_MAX: usize = 6;
 const FILES_MAX: usize = 4;
 const RENAMES_MAX: usize = 2;
 const LINKS_MAX: usize = 3;
 const OUTPUT_MAX: usize = 8;
-const EFFECTS_MAX: usize = 2;
+const STEPS_MAX: usize = 12;
 
-/// The maximum number of characters shown of a call, a reply or a message.
+/// The maximum number of characters shown of a call, a reply or a message, and of the cause.
 const QUOTE_MAX: usize = 160;
+const CAUSE_MAX: usize = 130;
+
+/// What a headline calls several servers, or unknown ones.
+pub(super) const SERVICE: &str = "the service";
+
+/// The [ranks](Highlight::rank) of events.
+mod rank {
+    pub const ESSENTIAL: u8 = 0;
+    pub const LEAD: u8 = 1;
+    pub const DETAIL: u8 = 2;
+    pub const BACKGROUND: u8 = 3;
+}
 
 struct Story<'a> {
     explainer: &'a Explainer<'a>,
     run: &'a Recorded,
-    turning_point: Option<&'a TurningPoint>,
+    cause: &'a Cause,
     /// The time at which the failure was visible.
     end: u64,
-    /// The time and the lines of each entry.
-    entries: Vec<(u64, Vec<String>)>,
+    events: Vec<Highlight>,
     /// The hosts that have answered a cited operation, or lost data.
     involved: BTreeSet<u32>,
     /// What is left out, such as `3 faults`.
     omitted: Vec<String>,
-    has_marks: bool,
 }
 
-/// Returns a heading and the story's lines. A protocol whose violation cites no operation has none.
-pub(super) fn tell(explainer: &Explainer<'_>, run: &Recorded, turning_point: Option<&TurningPoint>) -> Vec<String> {
-    let has_machines = explainer.subject.hides_idle_steps;
-    if !has_machines && run.facts.operations.is_empty() {
-        return Vec::new();
-    }
+/// Returns the time at which the failure was visible.
+pub(super) fn end_of(explainer: &Explainer<'_>, run: &Recorded) -> u64 {
     let ends = run.facts.operations.values().map(|operation| *operation.span().end());
-    let end = ends.max().filter(|_| explainer.is_at_end() && !explainer.never_recovers()).unwrap_or(explainer.end());
-    let mut story = Story {
-        explainer,
-        run,
-        turning_point,
-        end,
-        entries: Vec::new(),
-        involved: BTreeSet::new(),
-        omitted: Vec::new(),
-        has_marks: false,
-    };
+    ends.max().filter(|_| explainer.is_at_end() && !explainer.never_recovers()).unwrap_or(explainer.end())
+}
+
+/// Fills in the headline, the events and the cause. `steps` are the shown ones, with the scores of all in the journal.
+pub(super) fn tell(
+    explainer: &Explainer<'_>,
+    run: &Recorded,
+    cause: &Cause,
+    steps: (&[Step], &[u32]),
+    explanation: &mut Explanation,
+) {
+    let has_machines = explainer.subject.hides_idle_steps;
+    let end = end_of(explainer, run);
+    let mut story =
+        Story { explainer, run, cause, end, events: Vec::new(), involved: BTreeSet::new(), omitted: Vec::new() };
     story.add_faults();
     story.add_operations();
     story.add_losses();
     story.add_lost_messages();
     if has_machines {
         story.add_race();
+        story.add_hang();
         story.add_output();
         story.add_commands();
     }
-    story.into_lines()
-}
-
-/// Returns the deliveries of the last data that an operation's client sent to a host, and of that host's answer.
-pub(super) fn last_exchange<'a>(journal: &'a Journal, operation: &Operation) -> Option<[&'a Step; 2]> {
-    let client = operation.reply.as_ref()?.peer;
-    let during = journal.steps.iter().rev().filter(|step| operation.span().contains(&step.time));
-    let mut deliveries = during.filter_map(|step| match step.input {
-        Input::Message { from, .. } if journal.details.get(&step.id)?.has_payload() => Some((from, step)),
-        _ => None,
-    });
-    // Where the journal ends before the reply, the last exchange is unknown.
-    journal.steps.iter().rfind(|step| step.peer == client).filter(|step| step.time >= *operation.span().end())?;
-    let (server, answer) = deliveries.find(|(_, step)| step.peer == client)?;
-    let (_, request) = deliveries.find(|(from, step)| (*from, step.peer) == (client, server))?;
-    Some([request, answer])
+    // Without clients' calls, what machines say to each other is all that there is.
+    if !has_machines || run.facts.calls.is_empty() && story.events.len() < STEPS_MAX / 2 {
+        story.add_steps(steps);
+    }
+    explanation.headline = wording::headline(&explainer.report, &run.facts.names, &story.system());
+    explanation.curve.clone_from(&cause.curve);
+    explanation.cause = cause.step().map(|step| step.event);
+    explanation.turning_point = vec![cause.describe(cause.step().map(|step| story.clause(&step)))];
+    story.events.sort_by_key(|event| event.time);
+    explanation.events = story.events;
+    if (has_machines || !run.facts.operations.is_empty()) && !explanation.events.is_empty() {
+        let omitted = (!story.omitted.is_empty()).then(|| format!("{:12}Left out: {}.", "", story.omitted.join(", ")));
+        let line = |it: &Highlight| {
+            format!("{:>10}  {}", seconds(it.time.as_nanos()), [&*it.who, &it.text].join(" ").trim_start())
+        };
+        let events = explanation.events.iter().map(line);
+        explanation.story = ["What happened:".into()].into_iter().chain(events).chain(omitted).collect();
+    }
 }
 
 /// Returns the step of the last strike that still lasts at the step `lead`. Its site tells what a crash has interrupted.
@@ -103,15 +118,115 @@ fn strike_in_effect(faults: &[(&Step, &Fault)], lead: usize) -> Option<usize> {
     })
 }
 
-fn in_one_line(step: explanation::Step) -> String {
-    let parts = [step.headline()].into_iter().chain(step.effects.into_iter().take(EFFECTS_MAX));
-    let parts = Vec::from_iter(parts.map(|part| shorten_to(&part, QUOTE_MAX)));
-    format!("at {}: {}", seconds(step.time.as_nanos()), parts.join("; "))
-}
-
-impl Story<'_> {
+impl<'a> Story<'a> {
     fn name(&self, peer: u32) -> String {
         self.run.facts.names.of(peer)
+    }
+
+    /// Adds an event of a peer, or of the network for 0.
+    fn add(&mut self, time: u64, peer: u32, rank: u8, text: String) {
+        let mut event = Highlight::default();
+        event.time = Instant::from_nanos(time);
+        event.who = if peer == 0 { String::new() } else { self.name(peer) };
+        event.text = text;
+        event.rank = rank;
+        match self
+            .events
+            .iter_mut()
+            .find(|known| (known.time, &known.who, &known.text) == (event.time, &event.who, &event.text))
+        {
+            Some(known) => known.rank = known.rank.min(rank),
+            None => self.events.push(event),
+        }
+    }
+
+    /// Returns the name of the one host that has served the clients, if there is only one.
+    fn system(&self) -> String {
+        let clients = BTreeSet::from_iter(self.run.facts.calls.values().map(|(client, ..)| *client));
+        let is_client = |(peer, name): &(u64, &str)| clients.contains(&(*peer as u32)) || name.starts_with("client");
+        match Vec::from_iter(self.run.facts.names.iter().filter(|host| !is_client(host)))[..] {
+            [(_, name)] if self.explainer.subject.hides_idle_steps && !clients.is_empty() => name.into(),
+            _ => SERVICE.into(),
+        }
+    }
+
+    fn is_cause(&self, step: &Step) -> bool {
+        self.cause.step().is_some_and(|cause| cause.id == step.id)
+    }
+
+    /// Returns the peer that a step is about, or 0, and the rest of a sentence about it.
+    fn words(&self, step: &Step) -> (u32, String) {
+        let names = &self.run.facts.names;
+        let Some(fault) = self.explainer.fault(step) else {
+            let mut told = narrate::alone(self.run, step);
+            if let Some(details) = self.run.journal.details.get(&step.id).filter(|it| it.payload.is_some()) {
+                told.input = details.payload().into();
+            }
+            return (step.peer, wording::step(&told, names));
+        };
+        let settings = self.explainer.settings;
+        let text = names.in_fault(&fault.describe(settings.peers));
+        let hit = fault.peers().first().map(|peers| peers.resolve(settings.seed, settings.peers));
+        let Some(&[peer]) = hit.as_deref() else { return (0, text) };
+        let name = self.name(peer);
+        let has_lost =
+            |loss: &Loss| loss.peer == peer && loss.written < Some(step.time + 1) && step.time <= loss.booted;
+        match text.strip_prefix(&format!("{name} ")).or_else(|| text.strip_prefix(&format!("at {name}, "))) {
+            Some(_) if matches!(fault, Fault::Crash { .. }) && self.losses().any(has_lost) => {
+                (peer, "loses power".into())
+            }
+            Some(rest) if fault.waits_for_a_visit() => (peer, format!("is struck: {}", rest.replace(" /host/", " "))),
+            Some(rest) => (peer, rest.into()),
+            None => (0, text),
+        }
+    }
+
+    fn add_step(&mut self, step: &Step, rank: u8) {
+        let (peer, text) = self.words(step);
+        self.add(step.time, peer, if self.is_cause(step) { rank::ESSENTIAL } else { rank }, text);
+    }
+
+    fn clause(&self, step: &Step) -> String {
+        match self.words(step) {
+            (0, text) => shorten_to(&text, CAUSE_MAX),
+            (peer, text) if text.starts_with("timer ") => {
+                shorten_to(&format!("{}'s {text}", self.name(peer)), CAUSE_MAX)
+            }
+            (peer, text) => shorten_to(&format!("{} {text}", self.name(peer)), CAUSE_MAX),
+        }
+    }
+
+    fn losses(&self) -> impl Iterator<Item = &'a Loss> + use<'a> {
+        self.run.journal.describer.iter().flat_map(|describer| &describer.losses.all)
+    }
+
+    /// Tells a protocol's steps: the cause and its messages, what removes data, the last step, and the best of the rest.
+    fn add_steps(&mut self, (shown, scores): (&[Step], &[u32])) {
+        let journal = &self.run.journal;
+        let is_first_start = |step: &Step| step.input == Input::Start && step.activation == 0;
+        let mut steps = Vec::from_iter(shown.iter().filter(|step| step.peer > 0 && step.time <= self.end));
+        let last = steps.last().map(|step| step.id).filter(|_| !self.explainer.is_at_end());
+        steps.retain(|step| !is_first_start(step) || Some(step.id) == last);
+        let cause = self.cause.step().map(|step| step.id);
+        let rank_of = |step: &Step| {
+            let details = journal.details.get(&step.id);
+            let removes = details.is_some_and(|details| {
+                details.changes.iter().any(|it| it.path.starts_with("view.") && wording::is_removal(it))
+            });
+            match details {
+                _ if Some(step.id) == last || Some(step.id) == cause => rank::ESSENTIAL,
+                _ if removes || cause.is_some() && step.origin == cause => rank::LEAD,
+                Some(details) if !details.only_sends() => rank::DETAIL,
+                _ => rank::BACKGROUND,
+            }
+        };
+        let score = |step: &Step| journal.position(step.id).map_or(0, |index| scores[index]);
+        let mut ranked = Vec::from_iter(steps.into_iter().map(|step| (rank_of(step), step)));
+        ranked.sort_by_key(|(rank, step)| (*rank, Reverse((score(step), step.id))));
+        // The faults and the operations already have the first ranks.
+        for (place, (rank, step)) in (0..).zip(ranked.into_iter().take(STEPS_MAX)) {
+            self.add_step(step, if rank <= rank::LEAD { rank } else { rank + place });
+        }
     }
 
     fn omit(&mut self, count: usize, noun: &str) {
@@ -130,44 +245,62 @@ impl Story<'_> {
         };
         faults.retain(|(_, fault)| is_action(fault) || !is_input(fault));
         faults.retain(|(_, fault)| !matches!(fault, Fault::DropInFlight | Fault::Sessions { .. }));
-        let turning_step = self.turning_point.and_then(|point| point.step).map(|step| step.id);
+        let decisive = self.cause.step().map(|step| step.id);
         // What an operation has done is at risk soon after it, however much later that is noticed.
         let focus =
             self.run.facts.operations.values().map(|operation| *operation.span().end()).min().unwrap_or(self.end);
         let ends_life = |fault: &Fault| matches!(fault, Fault::Crash { .. } | Fault::Kill { .. });
         let crashes = faults.iter().filter(|(_, fault)| self.explainer.subject.hides_idle_steps && ends_life(fault));
         let next_crash = crashes.map(|(step, _)| step).find(|step| step.time >= focus).map(|step| step.id);
-        let struck = [turning_step, next_crash].map(|lead| strike_in_effect(&faults, lead?));
+        let struck = [decisive, next_crash].map(|lead| strike_in_effect(&faults, lead?));
+        let is_lead = |step: &Step| [decisive, next_crash].contains(&Some(step.id)) || struck.contains(&Some(step.id));
         faults.sort_by_key(|(step, fault)| {
             let is_mild = matches!(fault, Fault::Link { .. } | Fault::Conditions(_) | Fault::Intercept { .. });
-            let is_lead = [turning_step, next_crash].contains(&Some(step.id)) || struck.contains(&Some(step.id));
-            (!is_lead, is_mild, Gravity::of(fault), step.time.abs_diff(focus))
+            (!is_lead(step), is_mild, Gravity::of(fault), step.time.abs_diff(focus))
         });
         self.omit(faults.len().saturating_sub(FAULTS_MAX), "fault");
         faults.truncate(FAULTS_MAX);
         faults.sort_by_key(|(step, _)| step.id);
         for (step, fault) in faults {
-            let mut text = self.run.facts.names.in_fault(&fault.describe(self.explainer.settings.peers));
-            if Some(step.id) == turning_step {
-                text += " (the turning point)";
+            let rank = if is_recovery(fault) { rank::DETAIL } else { rank::LEAD };
+            self.add_step(step, if is_lead(step) { rank::ESSENTIAL } else { rank });
+            let last_input = self.is_cause(step).then(|| self.last_input_before(step)).flatten();
+            for interrupted in last_input.into_iter().chain(self.last_act_before(step, fault)) {
+                self.add_step(&interrupted, rank::DETAIL);
             }
-            let last_act = self.last_act_before(step, fault).or_else(|| self.last_renames_before(step));
-            let last_input = (Some(step.id) == turning_step).then(|| self.last_input_before(step)).flatten();
-            self.entries.push((step.time, [text].into_iter().chain(last_input).chain(last_act).collect()));
+            self.add_last_renames_before(step);
         }
     }
 
-    /// Tells a turning point that is the arrival of a message. Without faults, the story would begin only with the symptom.
+    /// Tells a cause that is no fault. The story would otherwise begin only with the symptom.
     fn add_race(&mut self) {
-        let step = self.turning_point.and_then(|point| point.step);
-        if let Some(step) = step.filter(|step| matches!(step.input, Input::Message { .. }) && step.time <= self.end) {
-            let arrival = shorten_to(&narrate::alone(self.run, &step).headline(), QUOTE_MAX);
-            self.entries.push((step.time, vec![format!("{arrival} (the turning point)")]));
+        if let Some(step) = self.cause.step().filter(|step| step.peer > 0) {
+            self.add_step(&step, rank::ESSENTIAL);
+        }
+    }
+
+    /// Tells since when the servers have left their clients waiting, and where they wait themselves.
+    fn add_hang(&mut self) {
+        let Recorded { journal, facts, engine, .. } = self.run;
+        let called = facts.operations.values().map(|operation| operation.invoked).max();
+        let is_known = journal.steps.iter().rfind(|step| step.peer > 0).is_some_and(|last| Some(last.time) >= called);
+        for step in
+            exchanges::first_unanswered(self.run).into_iter().filter(|_| self.explainer.never_recovers() && is_known)
+        {
+            let waits = engine.state(step.peer).and_then(|state| (self.explainer.subject.waits)(state.as_any()));
+            let place = waits.map(|calls| format!("; in the end its threads wait in {calls}")).unwrap_or_default();
+            let request = self.quoted(&[step]).unwrap_or("a request".into());
+            self.add(
+                step.time,
+                step.peer,
+                rank::ESSENTIAL,
+                format!("gets {request}, and answers no client from here on{place}"),
+            );
         }
     }
 
     /// An assertion cites no operation, so what a fault has interrupted is often the only lead.
-    fn last_act_before(&self, fault_step: &Step, fault: &Fault) -> Option<String> {
+    fn last_act_before(&self, fault_step: &Step, fault: &Fault) -> Option<Step> {
         let (Fault::Crash { peers } | Fault::Kill { peers } | Fault::Shutdown { peers } | Fault::Pause { peers }) =
             fault
         else {
@@ -176,18 +309,16 @@ impl Story<'_> {
         let journal = &self.run.journal;
         let settings = self.explainer.settings;
         let hit = self.explainer.is_of_assertion().then(|| peers.resolve(settings.seed, settings.peers))?;
-        let own = journal.steps.iter().rev().filter(|step| step.id < fault_step.id && hit.contains(&step.peer));
-        let active = own.filter(|step| {
-            journal.details.get(&step.id).is_some_and(|details| details.has_payload() || !details.only_sends())
-        });
-        let told = active
-            .map(|step| narrate::alone(self.run, step))
-            .find(|told| told.sent.is_some() || !told.effects.is_empty())?;
-        Some(format!("its last step, {}", in_one_line(told)))
+        let mut own = journal.steps.iter().rev().filter(|step| step.id < fault_step.id && hit.contains(&step.peer));
+        let is_active = |step: &&Step| {
+            let has_data = |details: &super::details::Details| details.payload.is_some() && details.has_payload();
+            journal.details.get(&step.id).is_some_and(|details| has_data(details) || !details.only_sends())
+        };
+        own.find(is_active).copied()
     }
 
     /// What a machine has forgotten is often the request that it was serving.
-    fn last_input_before(&self, crash: &Step) -> Option<String> {
+    fn last_input_before(&self, crash: &Step) -> Option<Step> {
         let journal = &self.run.journal;
         if self.explainer.is_of_assertion() || !self.explainer.subject.hides_idle_steps {
             return None;
@@ -196,40 +327,48 @@ impl Story<'_> {
         let mut steps = ids.filter_map(|id| Some(journal.steps[journal.position(id)?]));
         let step = steps
             .find(|step| matches!(step.input, Input::Message { .. }) && journal.details[&step.id].has_payload())?;
-        let is_told = self.explainer.cited(self.run).contains(&step.id);
-        (!is_told).then(|| format!("before that, {}", in_one_line(narrate::alone(self.run, &step))))
+        (!self.explainer.cited(self.run).contains(&step.id)).then_some(step)
     }
 
-    /// A crash can leave a rotation or a checkpoint half done, without the loss of any change.
-    fn last_renames_before(&self, crash: &Step) -> Option<String> {
+    /// A crash can leave a rotation or a checkpoint half done, without the loss of any change. Those of a start are routine.
+    fn add_last_renames_before(&mut self, crash: &Step) {
         let journal = &self.run.journal;
-        let [peer] = self.explainer.taken_down(crash)[..] else { return None };
+        let [peer] = self.explainer.taken_down(crash)[..] else { return };
+        let is_input =
+            |step: &&Step| step.peer == peer && matches!(step.input, Input::Message { .. } | Input::Request(_));
         let start =
-            journal.steps.iter().rfind(|step| step.peer == peer && step.input == Input::Start && step.id < crash.id)?;
-        let changes = journal.describer.as_ref()?.losses.renames_and_removals(peer);
-        let latest = changes.filter(|(time, _)| (start.time..crash.time).contains(time)).take(RENAMES_MAX);
-        let mut told = Vec::from_iter(latest.map(|(time, change)| format!("{change} at {}", seconds(time))));
-        told.reverse();
-        (!told.is_empty()).then(|| format!("its last renames or removals: {}", told.join("; ")))
+            journal.steps.iter().rfind(|step| step.peer == peer && step.input == Input::Start && step.id < crash.id);
+        let serving =
+            start.and_then(|start| journal.steps.iter().filter(is_input).find(|step| step.id > start.id)).or(start);
+        let Some((serving, describer)) = serving.zip(journal.describer.as_ref()) else { return };
+        let changes = describer.losses.renames_and_removals(peer);
+        for (time, change) in changes.filter(|(time, _)| (serving.time..crash.time).contains(time)).take(RENAMES_MAX) {
+            self.add(time, peer, rank::DETAIL, wording::file_change(change));
+        }
     }
 
     fn add_commands(&mut self) {
-        for (time, text) in self.run.facts.commands.illnesses.values().filter(|_| self.explainer.is_of_health()) {
-            self.entries.push((*time, vec![format!("{text}; it is never well again")]));
+        let commands = &self.run.facts.commands;
+        for (&(peer, _), (time, text)) in commands.illnesses.iter().filter(|_| self.explainer.is_of_health()) {
+            let (peer, text) =
+                text.strip_prefix(&format!("{} ", self.name(peer))).map_or((0, &**text), |rest| (peer, rest));
+            self.add(*time, peer, rank::ESSENTIAL, format!("{text}; it is never well again"));
         }
-        let (told, skipped) = self.run.facts.commands.told();
+        let (told, skipped) = commands.told();
         self.omit(skipped, "earlier command");
-        // A start comes before all else of its instant.
-        for (time, peer, text) in told.into_iter().rev() {
-            let text = format!("{} {text}", self.name(peer));
-            if !self.entries.iter().any(|(at, lines)| *at == time && lines[0].ends_with(&text)) {
-                self.entries.insert(0, (time, vec![text]));
-            }
+        let others = std::mem::take(&mut self.events);
+        for (time, peer, text) in told {
+            self.add(time, peer, rank::LEAD, text);
         }
+        // A start comes before all else of its instant.
+        let is_new =
+            |other: &Highlight| self.events.iter().all(|told| (told.time, &told.text) != (other.time, &other.text));
+        let others = Vec::from_iter(others.into_iter().filter(is_new));
+        self.events.extend(others);
     }
 
     fn add_operations(&mut self) {
-        let Recorded { facts, journal, .. } = self.run;
+        let facts = &self.run.facts;
         let skipped = facts.operations.len().saturating_sub(OPERATIONS_MAX);
         self.omit(skipped, "cited operation");
         let cited = facts.operations.values().skip(skipped);
@@ -237,22 +376,45 @@ impl Story<'_> {
         for operation in
             BTreeMap::from_iter(cited.chain(sources).map(|operation| (operation.id, operation))).into_values()
         {
-            let call = format!("#{} {}", operation.id, shorten_to(&operation.text, QUOTE_MAX));
+            let call = format!("#{} {}", operation.id, shorten_to(&wording::operation(&operation.text), QUOTE_MAX));
             let Some(reply) = &operation.reply else {
-                self.entries.push((operation.invoked, vec![format!("{call} is called, and gets no reply")]));
+                let client = operation.owner.or(facts.calls.get(&operation.id).map(|(client, ..)| *client));
+                self.add(operation.invoked, client.unwrap_or(0), rank::ESSENTIAL, format!("{call}: no reply"));
                 continue;
             };
-            let verb = if reply.is_success { "is acknowledged" } else { "ends without success" };
-            let client = self.name(reply.peer);
-            let invoked = seconds(operation.invoked);
-            let result = shorten_to(&reply.text, QUOTE_MAX);
-            let mut lines = vec![format!("{call}, called at {invoked}, {verb} at {client}: {result}")];
-            if let Some(steps) = last_exchange(journal, operation).filter(|_| self.explainer.subject.hides_idle_steps) {
-                let [request, answer] = steps.map(|step| shorten_to(journal.details[&step.id].payload(), QUOTE_MAX));
-                lines.push(format!("last exchange, with {}: {request} → {answer}", self.name(steps[0].peer)));
-                self.involved.insert(steps[0].peer);
+            let result = shorten_to(&wording::reply(&operation.text, &reply.text), QUOTE_MAX);
+            let text = format!("{call}: {result} (called at {})", seconds(operation.invoked));
+            self.add(reply.time, reply.peer, rank::ESSENTIAL, text);
+            let exchanges = exchanges::of(self.run, operation);
+            for exchange in
+                exchanges.iter().rev().take(EXCHANGES_MAX).filter(|_| self.explainer.subject.hides_idle_steps)
+            {
+                self.add_exchange(operation.id, exchange);
             }
-            self.entries.push((reply.time, lines));
+        }
+    }
+
+    /// Returns the data of deliveries, unless that is only bytes without words.
+    fn quoted(&self, steps: &[&Step]) -> Option<String> {
+        let payloads = steps.iter().map(|step| self.run.journal.details[&step.id].payload());
+        let readable = Vec::from_iter(payloads.filter(|payload| !payload.starts_with("b\"")));
+        (!readable.is_empty()).then(|| shorten_to(&readable.join(" "), QUOTE_MAX))
+    }
+
+    fn add_exchange(&mut self, id: u64, Exchange { requests, answer }: &Exchange<'_>) {
+        let Step { time, peer, .. } = *requests[0];
+        self.involved.insert(peer);
+        let answer = answer.and_then(|answer| self.quoted(&[answer])).map(|text| format!(", and answers {text}"));
+        match self.quoted(requests) {
+            Some(request) => {
+                self.add(time, peer, rank::DETAIL, format!("gets {request} for #{id}{}", answer.unwrap_or_default()))
+            }
+            None => self.add(
+                time,
+                peer,
+                rank::BACKGROUND,
+                format!("gets a request for #{id}{}", answer.unwrap_or_default()),
+            ),
         }
     }
 
@@ -279,8 +441,8 @@ impl Story<'_> {
     /// It prefers what was written during a cited operation, then files that
     /// the violation or unusual output names, then changes of contents or names over creations, and then the latest.
     fn add_losses(&mut self) {
-        let all = self.run.journal.describer.iter().flat_map(|describer| &describer.losses.all);
-        let mut losses = Vec::from_iter(all.filter(|loss| loss.booted <= self.end && !self.has_other_cause(loss)));
+        let mut losses =
+            Vec::from_iter(self.losses().filter(|loss| loss.booted <= self.end && !self.has_other_cause(loss)));
         let output = self.unusual_output();
         let texts = output.iter().map(|line| line.text.as_str()).chain([self.explainer.report.failure_text()]);
         let words =
@@ -299,20 +461,26 @@ impl Story<'_> {
         let are_few = losses.len() <= FILES_MAX;
         losses.retain(|loss| are_few || files.len() < FILES_MAX && files.insert((loss.peer, loss.last_path())));
         self.omit(count - losses.len(), "lost file change");
-        for loss in losses {
+        for (place, loss) in losses.into_iter().enumerate() {
             self.involved.insert(loss.peer);
-            self.entries.push((loss.booted, vec![self.describe_loss(loss)]));
+            let rank = if place == 0 { rank::ESSENTIAL } else { rank::DETAIL };
+            self.add(loss.written.unwrap_or(loss.booted), loss.peer, rank, self.describe_loss(loss));
         }
     }
 
     fn describe_loss(&self, loss: &Loss) -> String {
-        let host = self.name(loss.peer);
-        let lost = LostChange { change: &loss.change, harm: loss.harm };
-        let during = self.operation_of(loss).map(|id| format!(", during #{id}")).unwrap_or_default();
-        let when = loss.written.map(|time| format!("done at {}{during}; ", seconds(time))).unwrap_or_default();
-        let object = if loss.change.is_of_directory() { "the directory" } else { "it" };
-        let renamed = loss.renamed.as_ref().map(|path| format!(", later renamed to {path}")).unwrap_or_default();
-        format!("at {host}, {lost}{renamed} ({when}no later sync of {object} had finished)")
+        let during = self.operation_of(loss).map(|id| format!(" during #{id}")).unwrap_or_default();
+        let renamed =
+            loss.renamed.as_ref().map(|path| format!(" (later renamed to {})", path.trim_start_matches("/host/")));
+        let object = if loss.change.is_of_directory() { "the directory" } else { "the file" };
+        let harm = match loss.harm {
+            Harm::Lost => "undoes this",
+            Harm::Torn => "tears this",
+            _ => "leaves zeros there",
+        };
+        let change = wording::file_change(&loss.change);
+        let renamed = renamed.unwrap_or_default();
+        format!("{change}{renamed}{during}, but has not synced {object} when the power cut {harm}")
     }
 
     /// Counts the messages that were lost on each link between the first cited call and the failure.
@@ -337,17 +505,26 @@ impl Story<'_> {
         let told = links.iter().take(LINKS_MAX).map(|((from, to, why), times)| {
             format!("{} from {} to {} ({why})", times.len(), self.name(*from), self.name(*to))
         });
-        self.entries.push((first, vec![format!("messages lost from here on: {}", Vec::from_iter(told).join(", "))]));
+        let text = format!("messages lost from here on: {}", Vec::from_iter(told).join(", "));
+        self.add(first, 0, rank::DETAIL, text);
     }
 
     fn is_marked(&self, line: &Line) -> bool {
-        self.turning_point.is_some_and(|point| point.passing.facts.output.lacks(line.peer, &line.text))
+        self.cause.passing.as_ref().is_some_and(|run| run.facts.output.lacks(line.peer, &line.text))
     }
 
     /// Returns the lines that are new since the story's first entry. The passing run may share most of the faults, so
     /// its lines count too if they report trouble.
-    fn unusual_output(&self) -> Vec<&Line> {
-        let Some(start) = self.entries.iter().map(|(time, _)| *time).min() else { return Vec::new() };
+    fn unusual_output(&self) -> Vec<&'a Line> {
+        let Some(start) = self.events.iter().map(|event| event.time.as_nanos()).min().or(self
+            .run
+            .facts
+            .calls
+            .is_empty()
+            .then_some(0))
+        else {
+            return Vec::new();
+        };
         let mut lines = self.run.facts.output.lines();
         lines.retain(|line| (start..=self.end).contains(&line.time));
         // An indented line continues another.
@@ -365,7 +542,7 @@ impl Story<'_> {
         // A host that restarts has much to say that is new, and harmless.
         let restarts = self.run.journal.steps.iter().filter(|step| step.input == Input::Start && step.activation > 0);
         let restarted = BTreeSet::from_iter(restarts.map(|step| step.peer));
-        let is_unusual = |line: &Line| self.turning_point.is_none() || self.is_marked(line);
+        let is_unusual = |line: &Line| self.cause.passing.is_none() || self.is_marked(line);
         // An assertion has few other leads.
         let may_be_harmless = |line: &Line| restarted.contains(&line.peer) && !self.explainer.is_of_assertion();
         lines.retain(|line| weight(&line.text) > 0 || is_unusual(line) && !may_be_harmless(line));
@@ -384,44 +561,16 @@ impl Story<'_> {
         }
         let bonus =
             |line: &Line| 2 * (usize::from(self.involved.contains(&line.peer)) + usize::from(self.is_marked(line)));
-        let entry = |line: &Line| {
-            let mark = if self.is_marked(line) { MARK } else { "" };
-            let name = self.name(line.peer);
-            let text = &line.text;
-            let told = if line.author == Author::Disk {
-                format!("at {name}, {text}")
-            } else {
-                format!("{mark}{name} logs: {text}")
-            };
-            (line.time, vec![told])
-        };
         let telling = most_telling(&lines, bonus, OUTPUT_MAX);
-        let entries = Vec::from_iter(telling.iter().copied().map(entry));
-        self.has_marks = telling.iter().any(|line| line.author == Author::Peer && self.is_marked(line));
-        self.omit(count - entries.len(), "new log line");
-        self.entries.extend(entries);
-    }
-
-    fn into_lines(mut self) -> Vec<String> {
-        if self.entries.is_empty() {
-            return Vec::new();
+        self.omit(count - telling.len(), "new log line");
+        for line in telling {
+            let is_marked = self.is_marked(line);
+            let rank = match weight(&line.text) {
+                0 => rank::BACKGROUND + u8::from(!is_marked),
+                _ => rank::LEAD + u8::from(!is_marked),
+            };
+            let verb = if line.author == Author::Disk { "" } else { "logs: " };
+            self.add(line.time, line.peer, rank, format!("{verb}{}", line.text));
         }
-        if let Some(violation) = self.explainer.report.violations.first().filter(|violation| violation.peer > 0)
-            && !self.explainer.is_of_health()
-        {
-            let text = format!("{} violates {}", self.name(violation.peer), label(&violation.property));
-            self.entries.push((self.explainer.end(), vec![text]));
-        }
-        self.entries.sort_by_key(|(time, _)| *time);
-        let legend = if self.has_marks { " (! marks a line that the nearest passing run lacks)" } else { "" };
-        let mut lines = vec![format!("What happened{legend}:")];
-        for (time, entry) in &self.entries {
-            lines.push(format!("{:>10}  {}", seconds(*time), entry[0]));
-            lines.extend(entry[1..].iter().map(|line| format!("{:14}{line}", "")));
-        }
-        if !self.omitted.is_empty() {
-            lines.push(format!("{:12}Left out: {}.", "", self.omitted.join(", ")));
-        }
-        lines
     }
 }

@@ -1,4 +1,6 @@
-//! Merges the parts of a search, and has its first failure shrunk and explained.
+//! Merges the parts of a search, and has its failures shrunk and explained.
+
+use std::time::Instant;
 
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::coverage::Probe;
@@ -6,15 +8,17 @@ use rumormill_core::coverage::Probe;
 use crate::evidence::{self, Summary, Witnessed};
 use crate::search::corpus::Corpus;
 use crate::search::part::{Failed, Part};
-use crate::search::{Finding, Findings, Search, Table};
+use crate::search::{Finding, Findings, GRACE, Search, Table, rounds};
 use crate::shrinker;
 
-pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() -> bool) -> Findings {
+/// `end` is that of the time budget.
+pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, end: Option<Instant>) -> Findings {
     let mut parts = parts.into_iter();
     let mut summary = Summary::default();
     let mut witnessed = Witnessed::default();
     let mut corpus = Corpus::default();
     let mut failure = None;
+    let mut examples = Vec::new();
     let mut causes = Vec::new();
     let mut table = None;
     while (failure.is_none() || search.tries_all_seeds)
@@ -25,6 +29,7 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
         witnessed.merge(part.witnessed);
         corpus.absorb(part.covered);
         part.causes.into_iter().for_each(|cause| cause.add_to(&mut causes));
+        part.examples.iter().for_each(|run| run.add_to(&mut examples));
         failure = failure.or(part.failure);
         table = table.or(part.table);
     }
@@ -52,18 +57,28 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
         }
     }
     witnessed.assertions.report_to(&mut summary);
-    let finding = failure.map(|failure| match failure {
+    // The first failure is also the example of its cause.
+    let further = examples.into_iter().skip(usize::from(matches!(failure, Some(Failed::Run(_)))));
+    let failures = Vec::from_iter(failure.into_iter().chain(further.map(|run| Failed::Run(run.into()))));
+    let left = (1..=failures.len() as u32).rev();
+    let mut findings = failures.into_iter().zip(left).map(|(failure, left)| match failure {
         Failed::Run(mut run) => {
             run.settings.threads = 1;
             run.settings.community = search.settings_of(run.settings.seed).community;
-            shrinker::confirm(search, *run, summary.events, is_over)
+            let share = end.map(|end| (end.saturating_duration_since(Instant::now()) / left).max(GRACE));
+            shrinker::confirm(search, *run, summary.events, &rounds::deadline(search, share))
         }
         Failed::Nondeterminism { seed, text } => Finding::Nondeterminism { seed, text },
         Failed::Invalid { seed, text } | Failed::Stuck { seed, text, .. } => Finding::Invalid { seed, text },
     });
+    let finding = findings.next();
+    let further =
+        findings.filter_map(|finding| if let Finding::Counterexample(it) = finding { Some(*it) } else { None });
+    let further = further.collect();
     Findings {
         summary,
         finding,
+        further,
         causes,
         inconclusive: inconclusive.flatten(),
         is_cancelled: search.is_cancelled(),

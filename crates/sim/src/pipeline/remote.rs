@@ -101,17 +101,20 @@ impl Search<'_> {
                 }
                 FromChild::Smaller(settings) => smaller.extend((self.smaller)(&settings.0).into_iter().map(Stored)),
                 FromChild::Done(mut output) => {
-                    let found = match &mut output {
-                        Output::Findings(findings) => match &mut findings.finding {
-                            Some(Finding::Counterexample(found)) => Some(found),
-                            _ => None,
-                        },
-                        Output::Verdict(result) => {
-                            result.as_mut().as_mut().ok().and_then(|verdict| verdict.counterexample.as_mut())
+                    let mut all = Vec::new();
+                    match &mut output {
+                        Output::Findings(findings) => {
+                            if let Some(Finding::Counterexample(found)) = &mut findings.finding {
+                                all.push(&mut **found);
+                            }
+                            all.extend(&mut findings.further);
                         }
-                        Output::Part(_) => None,
-                    };
-                    if let Some(found) = found {
+                        Output::Verdict(result) => {
+                            all.extend(result.iter_mut().filter_map(|verdict| verdict.counterexample.as_deref_mut()));
+                        }
+                        Output::Part(_) => {}
+                    }
+                    for found in all {
                         found.settings.threads = 1;
                         found.settings.community = self.settings_of(found.settings.seed).community;
                     }

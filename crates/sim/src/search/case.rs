@@ -12,6 +12,7 @@ use rumormill_core::{Parameters, Topology, Value};
 use serde::{Deserialize, Serialize};
 
 use super::{CargoTest, Subject};
+use crate::neighbours::Neighbourhood;
 use crate::{Report, Settings, Simulate, StopRule};
 
 const FORMAT: u32 = 1;
@@ -45,15 +46,22 @@ pub struct Case {
     time_limit: Duration,
     stop: StopRule,
     plan: Plan,
+    /// How often its neighbours have failed, and the events that its faults follow.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) neighbours: Option<Neighbourhood>,
 }
 
 impl Case {
     pub(crate) fn json(subject: &Subject, settings: &Settings, report: &Report, reason: &str) -> String {
+        Self::of(subject, settings, report, reason).to_json()
+    }
+
+    pub(crate) fn of(subject: &Subject, settings: &Settings, report: &Report, reason: &str) -> Self {
         let Settings { seed, peers, topology, plan, parameters, time_limit, stop, .. } = settings.clone();
         let property = report.violations.first().map(|violation| violation.property.clone());
         let unchecked = subject.unchecked.iter().map(ToString::to_string).collect();
         let failure = reason.into();
-        let case = Self {
+        Self {
             format: FORMAT,
             protocol: Some(subject.type_name.into()),
             version: Some(env!("CARGO_PKG_VERSION").into()),
@@ -68,8 +76,8 @@ impl Case {
             time_limit,
             stop,
             plan,
-        };
-        case.to_json()
+            neighbours: None,
+        }
     }
 
     /// Serializes the counterexample as JSON.
@@ -121,6 +129,12 @@ impl Case {
     #[must_use]
     pub fn property(&self) -> Option<&str> {
         self.property.as_deref().filter(|name| !GUARDS.contains(name))
+    }
+
+    /// Whether a failing run has violated the same property, or like this one none.
+    pub(crate) fn has_property_of(&self, report: &Report) -> bool {
+        let mut violated = report.violations.iter().map(|violation| &violation.property);
+        self.property.as_ref().map_or(report.violations.is_empty(), |saved| violated.any(|name| name == saved))
     }
 
     /// Whether this counterexample was saved for the same Rust protocol type as `subject`.

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::facts::{ExitStatus, Refusal, Symptom};
+use rumormill_core::property::label;
 use serde::{Deserialize, Serialize};
 
 use super::Subject;
@@ -24,6 +25,9 @@ pub struct Part {
     pub(crate) witnessed: Witnessed,
     pub(crate) covered: Covered,
     pub(crate) failure: Option<Failed>,
+    /// The first run of each cause, if the search goes on after a failure.
+    #[serde(default)]
+    pub(crate) examples: Vec<FailedRun>,
     pub(crate) causes: Vec<Cause>,
     #[serde(default)]
     pub(crate) table: Option<super::Table>,
@@ -43,17 +47,36 @@ impl Part {
 pub struct Cause {
     /// The violated property, or else the run's outcome, `nondeterminism` or `invalid`.
     pub cause: String,
-    /// The source location of a panic, an exception or an assertion. Or else the name of a program's assertion, or its
-    ///  signal or exit code.
+    /// The source location of a panic, an exception or an assertion. Or else the name of an anomaly or of a program's
+    /// assertion, or a signal or an exit code.
     #[serde(default)]
     pub location: Option<String>,
-    /// The number of failing seeds.
+    /// The number of failing runs.
     pub count: u64,
     /// The first ten failing seeds.
     pub seeds: Vec<u64>,
 }
 
 impl Cause {
+    pub(crate) fn of(report: &Report, seed: u64) -> Self {
+        let cause = report.violations.first().map_or(report.outcome.name(), |violation| &violation.property).into();
+        Self { cause, location: location_of(report.symptom()), count: 1, seeds: vec![seed] }
+    }
+
+    /// Returns the [name](Cause::name) of a failing run's cause.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn name_of(report: &Report) -> String {
+        Self::of(report, 0).name()
+    }
+
+    /// Returns a name that stays the same from one search to the next, such as `valid_history/lost`.
+    #[must_use]
+    pub fn name(&self) -> String {
+        let location = self.location.as_ref().map(|location| format!("/{location}")).unwrap_or_default();
+        format!("{}{location}", label(&self.cause))
+    }
+
     /// Merges this cause into a list that is ordered by first occurrence.
     pub(crate) fn add_to(self, causes: &mut Vec<Self>) {
         let Some(same) = causes.iter_mut().find(|known| known.cause == self.cause && known.location == self.location)
@@ -61,7 +84,11 @@ impl Cause {
             return causes.push(self);
         };
         same.count += self.count;
-        same.seeds.extend(self.seeds);
+        for seed in self.seeds {
+            if !same.seeds.contains(&seed) {
+                same.seeds.push(seed);
+            }
+        }
         same.seeds.truncate(SEEDS_MAX);
     }
 }
@@ -89,14 +116,21 @@ pub(crate) enum Failed {
 /// The settings of a failed run, with a concrete plan.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct FailedRun {
-    pub(crate) cause: String,
-    #[serde(default)]
-    pub(crate) location: Option<String>,
     pub(crate) report: Report,
     pub(crate) reason: String,
     pub(crate) branched_at: Option<Duration>,
     #[serde(with = "crate::settings::StoredSettings")]
     pub(crate) settings: Settings,
+}
+
+impl FailedRun {
+    /// Adds it to a list, unless that has a run of the same cause.
+    pub(crate) fn add_to(&self, examples: &mut Vec<Self>) {
+        let name = Cause::name_of(&self.report);
+        if examples.iter().all(|example| Cause::name_of(&example.report) != name) {
+            examples.push(self.clone());
+        }
+    }
 }
 
 impl Failed {
@@ -112,31 +146,22 @@ impl Failed {
             Some(refusal) => return Self::Invalid { seed, text: refusal.why().into() },
             None => {}
         }
-        let cause = report.violations.first().map_or(report.outcome.name(), |violation| &violation.property).into();
-        Self::Run(Box::new(FailedRun {
-            cause,
-            location: location_of(report.symptom()),
-            report,
-            reason: reason(run),
-            branched_at,
-            settings,
-        }))
+        Self::Run(Box::new(FailedRun { report, reason: reason(run), branched_at, settings }))
     }
 
     /// Returns the settings of a run in which the service has not recovered.
     pub(crate) fn unrecovered(&self) -> Option<&Settings> {
         let Self::Run(run) = self else { return None };
-        (run.cause == RECOVERS && run.settings.plan.final_reads().is_some()).then_some(&run.settings)
+        (self.cause().cause == RECOVERS && run.settings.plan.final_reads().is_some()).then_some(&run.settings)
     }
 
     pub(crate) fn cause(&self) -> Cause {
         let (cause, seed) = match self {
-            Self::Run(run) => (run.cause.as_str(), run.settings.seed),
+            Self::Run(run) => return Cause::of(&run.report, run.settings.seed),
             Self::Nondeterminism { seed, .. } => ("nondeterminism", *seed),
             Self::Invalid { seed, .. } | Self::Stuck { seed, .. } => ("invalid", *seed),
         };
-        let location = if let Self::Run(run) = self { run.location.clone() } else { None };
-        Cause { cause: cause.into(), location, count: 1, seeds: vec![seed] }
+        Cause { cause: cause.into(), location: None, count: 1, seeds: vec![seed] }
     }
 }
 
@@ -147,6 +172,7 @@ fn location_of(symptom: &Symptom) -> Option<String> {
         Symptom::Exit { status: ExitStatus::Code(code), .. } => Some(format!("exit code {code}")),
         Symptom::Exit { status, .. } => status.crash_signal().map(String::from),
         Symptom::Assertion { name, .. } | Symptom::Unrecovered { service: name } => Some(name.clone()),
+        Symptom::Anomaly { kind, .. } if !kind.is_empty() => Some(kind.clone()),
         _ => None,
     }
 }

@@ -43,7 +43,7 @@ enum Guidance {
 
 impl Guidance {
     fn of(search: &Search<'_>) -> Result<Self, String> {
-        if !search.is_guided || search.tries_all_seeds {
+        if !search.is_guided {
             return Ok(Self::None);
         }
         // A parameter that differs between seeds may decide whether there is a nemesis.

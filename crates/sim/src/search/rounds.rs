@@ -21,7 +21,11 @@ pub(crate) fn deadline(search: &Search<'_>, budget: Option<Duration>) -> impl Fn
 }
 
 pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>) -> Part {
-    let is_over = deadline(search, search.time_budget);
+    let is_out_of_time = deadline(search, search.time_budget);
+    // A search that goes on after a failure leaves time to shrink it.
+    let is_time_to_shrink = deadline(search, search.time_budget.map(|budget| budget / 3 * 2));
+    let has_failed = AtomicBool::new(false);
+    let is_over = || is_out_of_time() || has_failed.load(Ordering::Relaxed) && is_time_to_shrink();
     // Of the parts of a search, only the first has the table.
     let has_table = seeds.start() == search.seeds.start() && !search.opening.rows.is_empty();
     let mut planner = Planner::new(search, seeds);
@@ -29,13 +33,22 @@ pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>) -> Part {
     let mut witnessed = Witnessed::default();
     let mut causes = Vec::new();
     let mut failure = None;
+    let mut examples = Vec::new();
     let mut may_interleave = true;
     let mut false_suspects = Vec::new();
     let mut rows = Vec::new();
+    let mut count = |failed: &Failed| {
+        failed.cause().add_to(&mut causes);
+        if let (Failed::Run(run), true) = (failed, search.tries_all_seeds) {
+            run.add_to(&mut examples);
+            has_failed.store(true, Ordering::Relaxed);
+        }
+    };
     for mut output in if has_table { run_rows(search) } else { Vec::new() } {
         summary.add(&mut output.totals);
         witnessed.merge(output.witnessed);
         rows.extend(output.row);
+        output.failure.iter().filter(|_| search.tries_all_seeds).for_each(&mut count);
         failure = failure.or(output.failure);
     }
     let table = has_table.then(|| Table::of(&search.opening, *search.seeds.start(), &rows));
@@ -49,7 +62,7 @@ pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>) -> Part {
             false_suspects.extend(output.false_suspects);
             summary.add(&mut output.totals);
             witnessed.merge(output.witnessed);
-            output.failure.iter().for_each(|failed| failed.cause().add_to(&mut causes));
+            output.failure.iter().for_each(&mut count);
             failure = failure.or(output.failure);
         }
         false_suspects.sort_unstable();
@@ -59,7 +72,16 @@ pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>) -> Part {
         causes.extend(failure.as_ref().map(Failed::cause));
     }
     let totals = summary.totals().map(|count| *count);
-    Part { totals, activity: summary.activity, witnessed, covered: planner.corpus.covered(), failure, causes, table }
+    Part {
+        totals,
+        activity: summary.activity,
+        witnessed,
+        covered: planner.corpus.covered(),
+        failure,
+        examples,
+        causes,
+        table,
+    }
 }
 
 /// Runs the rows of the table. Those of single services all run, also after a failure.

@@ -56,6 +56,8 @@ pub struct Subject {
     /// Whether explanations omit the timers and TCP control segments that have no visible effect.
     pub(crate) hides_idle_steps: bool,
     pub(crate) has_races: bool,
+    /// Says where the threads of a host wait.
+    pub(crate) waits: fn(&dyn Any) -> Option<String>,
     is_coverage_derived: bool,
 }
 
@@ -110,6 +112,7 @@ impl Subject {
             isolate: None,
             hides_idle_steps: false,
             has_races: false,
+            waits: |_| None,
             is_coverage_derived: false,
             unchecked,
             own,
@@ -239,6 +242,13 @@ impl Subject {
     #[must_use]
     pub fn hiding_idle_steps(self) -> Self {
         Self { hides_idle_steps: true, ..self }
+    }
+
+    /// Lets the explanation of a hang say where the threads of a host wait.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_waits(self, waits: fn(&dyn Any) -> Option<String>) -> Self {
+        Self { waits, ..self }
     }
 
     /// Returns a copy that checks the named properties, which are its own or those that apply to every protocol.

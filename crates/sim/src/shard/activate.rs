@@ -69,6 +69,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                     incarnation,
                     powerless,
                     power_cut_second,
+                    timing: self.network.timing,
                     shared_start: self
                         .shared
                         .situation

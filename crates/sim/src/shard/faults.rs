@@ -95,7 +95,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         match if self.reseeded_at == time { self.timeline.iter().rev().find_map(reseeding) } else { None } {
             Some(seed) => Rng::new(seed.into()),
             None => {
-                Rng::for_activation(self.shared.seed, PeerId(number.into()), self.cells[index].meta.activations.into())
+                let seed = self.network.timing.vary(self.shared.seed);
+                Rng::for_activation(seed, PeerId(number.into()), self.cells[index].meta.activations.into())
             }
         }
     }

@@ -200,7 +200,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     fn crash_disk(&mut self, time: u64, index: usize, ending: Ending) {
         let number = u64::from(self.first + index as u32);
         let incarnation = u64::from(self.cells[index].meta.incarnation);
-        let draw = Rng::new(mix(self.shared.seed ^ 0x6469_736b) ^ (number << 16 | incarnation));
+        let draw =
+            Rng::new(mix(self.network.timing.vary(self.shared.seed) ^ 0x6469_736b) ^ (number << 16 | incarnation));
         let Some(disk) = self.disks.get_mut(&(index as u64)) else { return };
         if ending == Ending::PowerCut {
             disk.uncache(time);

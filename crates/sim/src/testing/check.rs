@@ -8,7 +8,8 @@ use crate::evidence::{Assessment, Summary};
 use crate::exhaustive::{Exhaustive, Verdict};
 use crate::search::subject::cargo_test::SERVE;
 use crate::search::subject::{Purpose, Subject, advance, guarded, reason};
-use crate::search::{Case, Finding, Findings, Gap, Search};
+use crate::search::{Case, Counterexample, Finding, Findings, Gap, Search};
+use crate::verification::{CONFIDENCE, Goal};
 use crate::{Report, Settings};
 
 impl Search<'_> {
@@ -64,18 +65,28 @@ impl Exhaustive<'_> {
 }
 
 impl Case {
-    /// Runs the case, and explains it if it fails.
+    /// Runs the case and, if it passes, its neighbours. Explains the first run that fails.
     pub(crate) fn replay(self, subject: &Subject) -> Result<Report, String> {
         let settings = self.settings();
-        let saved_by = self.version.clone().unwrap_or("0.1.2 or earlier".into());
-        let current = env!("CARGO_PKG_VERSION");
-        let (report, Assessment { gaps, .. }) = subject.run_or(&settings, || self.save(None, subject))?;
+        let (report, Assessment { gaps, .. }) = match subject.run_and_assess(&settings) {
+            Ok(passed) => passed,
+            Err(text) => return Err(text + &self.save(None, subject)),
+        };
         if let Some(why) = gaps.iter().find(|why| why.gap == Gap::Undecided) {
             return Err(format!("inconclusive: {why}"));
         }
-        let version =
-            if saved_by == current { String::new() } else { format!(" It was saved by Rumormill {saved_by}.") };
-        println!("The saved failure of seed {} no longer fails.{version}", settings.seed);
+        // A test has no time budget, so that its verdict is the same on every machine.
+        let budget = subject.shrink_budget / if self.neighbours.is_some() { 1 } else { 4 };
+        let goal = Goal { confidence: CONFIDENCE, is_over: &|_, _| false };
+        let verification = subject.verify_within(Some(&self), &settings, &goal, budget)?;
+        if let Some(found) = &verification.counterexample {
+            let saved = Self::parse(&found.json).map(|case| case.save(None, subject)).unwrap_or_default();
+            return Err(format!("{verification}\n{}{saved}", found.tell("")));
+        }
+        let version = self.version.as_deref().unwrap_or("0.1.2 or earlier");
+        let saved_by =
+            if version == env!("CARGO_PKG_VERSION") { String::new() } else { format!(" of Rumormill {version}") };
+        println!("The saved failure{saved_by} with seed {}: {verification}.", settings.seed);
         Ok(report)
     }
 }
@@ -86,21 +97,12 @@ impl Subject {
     /// # Errors
     /// When the run fails or cannot start. The text includes an explanation.
     pub fn run(&self, settings: &Settings) -> Result<Report, String> {
-        self.run_or(settings, String::new).map(|(report, _)| report)
+        self.run_and_assess(settings).map(|(report, _)| report)
     }
 
     /// Like [`Subject::run`], and also judges the run's evidence.
     #[doc(hidden)]
     pub fn run_and_assess(&self, settings: &Settings) -> Result<(Report, Assessment), String> {
-        self.run_or(settings, String::new)
-    }
-
-    /// Like [`Subject::run_and_assess`], but calls `on_failure` if the run fails, and appends its text.
-    pub(super) fn run_or(
-        &self,
-        settings: &Settings,
-        on_failure: impl FnOnce() -> String,
-    ) -> Result<(Report, Assessment), String> {
         guarded(|| {
             let mut run = self.start_cold(settings, Purpose::Audit)?;
             run.shards[0].activity = Some(Box::default());
@@ -112,8 +114,9 @@ impl Subject {
                 return Ok((report, Assessment::of(&*run)));
             }
             let reason = reason(&run);
-            let lines = self.story(settings, &|| false).lines();
-            Err(format!("{reason}\n{}{}", lines.join("\n"), on_failure()))
+            drop(run);
+            let found = Counterexample::of(self, settings.clone(), report, &|| false);
+            Err(Counterexample { reason, ..found }.tell(""))
         })
     }
 

@@ -1,8 +1,11 @@
 //! The variables that programs inherit from the user, which a saved failure stores.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+
+use super::places::Places;
 
 /// The variables through which interpreters find their libraries. A program sees no others of the user's.
 const INHERITED: [&str; 10] = [
@@ -28,6 +31,22 @@ impl Environment {
     #[must_use]
     pub fn current() -> Self {
         Self(INHERITED.into_iter().filter_map(|name| Some((name.into(), std::env::var(name).ok()?))).collect())
+    }
+
+    /// Gives fixed paths to an experiment's folder and to those that the variables name. Returns the variables with them.
+    pub(super) fn with_fixed_paths(&self, project: &Path) -> (Places, Self) {
+        let mut places = Places::new(project, self.0.get("PATH").map_or("", String::as_str));
+        let mut fixed = self.clone();
+        for (name, value) in &mut fixed.0 {
+            if name == "PATH" {
+                *value = Places::path_variable();
+                continue;
+            }
+            let admit = |(index, real): (usize, &str)| places.admit(&format!("{name}-{index}"), real.as_ref());
+            let paths = value.split(':').enumerate().map(admit).map(|path| path.display().to_string());
+            *value = Vec::from_iter(paths).join(":");
+        }
+        (places, fixed)
     }
 
     /// Returns these variables with the `PATH` of `other`.

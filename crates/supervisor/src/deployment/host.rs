@@ -180,7 +180,7 @@ impl Deployment {
         let placeholders = if self.are_nodes() || self.code.is_some() || is_literal {
             Placeholders::default()
         } else {
-            Placeholders::new(names, &addresses, index, &self.folder, parameters)
+            Placeholders::new(names, &addresses, index, &self.installation.folder, parameters)
         };
         let hostname = declared.hostname.as_ref().unwrap_or(name);
         let known = self.names_known_to(declared, names, &addresses);
@@ -205,7 +205,7 @@ impl Deployment {
                 let in_home = |(path, text)| (Path::new(HOME).join(path).display().to_string(), text);
                 let files = [(format!("{HOME}/"), String::new())].into_iter().chain(files.into_iter().map(in_home));
                 let system_files = etc::identity(name, declared.user()?).into_iter().chain(checks);
-                (Arc::clone(&sdk::ON_REAL_FILES), files.collect(), system_files.collect())
+                (Arc::clone(&self.installation.root), files.collect(), system_files.collect())
             }
         };
         let numbers = |wanted: Vec<&String>| {
@@ -288,7 +288,7 @@ impl Deployment {
     }
 
     fn environment(&self, host: &Declared, placeholders: &Placeholders) -> Result<Vec<String>, String> {
-        let inherited = host.container.as_ref().map_or(&self.inherited.0, |container| &container.environment);
+        let inherited = host.container.as_ref().map_or(&self.installation.variables.0, |it| &it.environment);
         let fixed = FIXED.into_iter().chain(WITHOUT_IMAGE.into_iter().filter(|_| host.container.is_none()));
         let python_path =
             host.client.then(|| PYTHON_FOLDER.into()).into_iter().chain(inherited.get("PYTHONPATH").cloned());

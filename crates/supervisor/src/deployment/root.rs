@@ -2,21 +2,24 @@
 //!
 //! A host without an image has only such layers here, and the real machine's files beneath them.
 
+mod real;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::hash::{Hash, Hasher};
 use std::io::{self, Write};
 use std::os::fd::AsRawFd;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use rumormill_images::{Entry, Image, Kind};
 use rumormill_kernel::fs::{LowerFile, Owner};
 use rumormill_kernel::{EPOCH, SECOND};
 use rustix::fs::{MemfdFlags, memfd_create};
 
+use super::places::{Located, Places};
 use crate::reuse::cache::Key;
+pub(crate) use real::Listing;
 
 /// As in path_resolution(7).
 const LINKS_MAX: usize = 40;
@@ -44,6 +47,10 @@ pub(crate) struct Root {
     /// The later ones hide the earlier.
     layers: Vec<Arc<Layer>>,
     key: Key,
+    /// Without these, the machine's files have only their real paths.
+    places: Option<Arc<Places>>,
+    /// The machine's files that have been looked up, if that is recorded.
+    used: Option<Arc<Mutex<Tree>>>,
 }
 
 /// A tree that replaces all at and below a path.
@@ -126,16 +133,11 @@ impl Contents {
 
 impl Root {
     pub fn of(image: Arc<Image>) -> Self {
-        Self { key: Key::default().then(&image.digest), image: Some(image), layers: Vec::new() }
+        Self { key: Key::default().then(&image.digest), image: Some(image), ..Self::default() }
     }
 
     pub fn has_image(&self) -> bool {
         self.image.is_some()
-    }
-
-    /// Whether a path leads to the real machine's files.
-    pub fn is_real(&self, path: &[u8]) -> bool {
-        self.image.is_none() && self.layer_of(path).is_none()
     }
 
     fn layer_of<'a>(&self, path: &'a [u8]) -> Option<(&Layer, &'a [u8])> {
@@ -188,7 +190,7 @@ impl Root {
                 b"" | b"." => {}
                 b".." => resolved.truncate(resolved.iter().rposition(|byte| *byte == b'/').unwrap_or(0)),
                 _ if links > LINKS_MAX => return Err(format!("{} is a loop of links", path.escape_ascii())),
-                _ if let Some(Item { file: LowerFile::SymbolicLink(target), .. }) = self.get(&next) => {
+                _ if let Some(Item { file: LowerFile::SymbolicLink(target), .. }) = self.describe(&next) => {
                     if target.starts_with(b"/") {
                         resolved.clear();
                     }
@@ -203,10 +205,9 @@ impl Root {
 
     /// Returns the real file that has a file's contents.
     pub fn real_path(&self, path: &[u8]) -> Option<PathBuf> {
-        if self.is_real(path) {
-            Some(std::ffi::OsStr::from_bytes(path).into())
-        } else {
-            self.get(path)?.contents?.real_path()
+        match self.locate(path) {
+            Some(Located::Real(real)) => Some(real),
+            _ => self.get(path)?.contents?.real_path(),
         }
     }
 
@@ -215,7 +216,8 @@ impl Root {
         let in_layer = |layer: &Arc<Layer>| Some([&layer.top[..], layer.paths.get(Path::new(real))?].concat());
         let in_image = || Some(self.image.as_ref()?.path_of(Path::new(real))?.to_vec());
         let path = self.layers.iter().rev().find_map(in_layer).or_else(in_image);
-        path.map_or(real.into(), |path| String::from_utf8_lossy(&path).into())
+        let fixed = || Some(self.places.as_ref()?.in_host(Path::new(real)).to_str()?.into());
+        path.map(|path| String::from_utf8_lossy(&path).into()).or_else(fixed).unwrap_or_else(|| real.into())
     }
 
     /// Replaces what is at a path without links. Programs see that only if the directory above it exists.

@@ -1,6 +1,5 @@
 //! What the clients of servers do, and how their history is checked: by one of our models, or by a user's Python file.
 
-use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -12,6 +11,7 @@ use rumormill_core::trace::{Event, Kind};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::installation::Installation;
 use crate::{Supervised, lock};
 use script::Script;
 
@@ -57,15 +57,13 @@ struct Contents {
 }
 
 impl Workload {
-    pub fn new(text: &str, folder: &Path, timeout: Duration) -> Result<Self, String> {
+    pub fn new(text: &str, installation: &Installation, timeout: Duration) -> Result<Self, String> {
         if !text.ends_with(".py") {
             return Ok(Self { models: vec![(String::new(), text.parse()?)], own: None, is_of_requests: false });
         }
-        let path = folder.join(text);
-        if !path.is_file() {
-            return Err(format!("there is no file {}; its path starts at the experiment's folder", path.display()));
-        }
-        let mut script = Script::start(text, &path, timeout)?;
+        let missing = || format!("there is no file {text}; its path starts at the experiment's folder");
+        let path = installation.file(text).ok_or_else(missing)?;
+        let mut script = Script::start(text, &path, installation, timeout)?;
         let contents: Contents = script.ask(&json!(["describe"]))?;
         let model = |(name, model): &(String, String)| {
             let mut checker: Checker = model.parse().map_err(|why| format!("the model of {text}: {why}"))?;
@@ -73,7 +71,7 @@ impl Workload {
             Ok((name.clone(), checker))
         };
         let models = contents.models.iter().map(model).collect::<Result<_, String>>()?;
-        let file = (text.into(), path.display().to_string());
+        let file = (text.into(), path);
         Ok(Self { models, own: Some(Own { file, script: Arc::new(script.into()), contents }), is_of_requests: false })
     }
 

@@ -1,7 +1,6 @@
 //! What programs that were written for Antithesis find on a host, and the JSON that they write there (protocol 1.1).
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, LazyLock};
 
 use nix::libc;
 use rumormill_core::coverage::hash;
@@ -42,18 +41,11 @@ pub(crate) const GREETING: &str = "Assertion output will be sent to";
 const ARGUMENT_BYTES_MAX: usize = 64;
 const REPORT_BYTES_MAX: usize = 16 << 20;
 
-/// The root of a server without an image.
-pub(crate) static ON_REAL_FILES: LazyLock<Arc<Root>> = LazyLock::new(|| {
-    let mut root = Root::default();
-    add_folder(&mut root);
-    Arc::new(root)
-});
-
 fn object() -> Item {
     Item::of_bytes(&SDK_OBJECT, 0o755, Owner::ROOT)
 }
 
-fn add_folder(root: &mut Root) {
+pub(crate) fn add_folder(root: &mut Root) {
     let items = [
         (FOLDER, Item::directory(0o777, Owner::ROOT)),
         (REPORT_FILE, Item::of_bytes(b"", 0o666, Owner::ROOT)),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rumormill_core::behaviour::Behaviour;
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::Ending;
+use rumormill_core::plan::{Ending, Timing};
 use rumormill_core::{Context, Rng};
 use rumormill_kernel::linux::INIT;
 
@@ -52,10 +52,16 @@ impl Supervised {
         {
             rng = Rng::new(hash(&(cx.config.seed.get(), self.number, cx.monotonic().as_nanos())));
         }
+        self.timing = cx.situation().timing;
+        if self.timing != Timing::default() {
+            rng = Rng::new(self.timing.vary(rng.next_u64()));
+        }
         let power_cut_seed = cx.config.deployment.has_power_cuts.then(|| rng.next_u64());
         // Release 0.1.2 drew a number here, and its saved failures need those that follow.
         rng.next_u64();
         let mut boot = self.driver.boot(cx, power_cut_seed.unwrap_or(0), rng);
+        // Its random numbers say all that the timing means to a machine.
+        boot.situation.timing = Timing::default();
         if power_cut_seed.is_none() {
             boot.situation.ending = Ending::Kill;
         }
@@ -69,10 +75,10 @@ impl Supervised {
         }
         let mut own_seed = None;
         // Its end may be unknown yet, and must not keep runs from sharing their outcomes.
-        if let Some(start) = boot.situation.shared_start.take() {
+        if let Some(mut start) = boot.situation.shared_start.take() {
             self.starting = Some(Starting::new(boot.rng.next_u64(), cx.monotonic().as_nanos()));
             match boot.situation.incarnation {
-                0 => boot.power_cut_seed = 0,
+                0 => (boot.power_cut_seed, start.seed) = (0, self.timing.vary_start(start.seed)),
                 _ => own_seed = Some(boot.rng.next_u64()),
             }
             boot.rng = shared_start::rng_of(start, self.number, boot.situation.incarnation);

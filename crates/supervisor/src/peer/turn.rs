@@ -2,6 +2,7 @@
 
 use rumormill_core::Context;
 use rumormill_core::behaviour::Behaviour;
+use rumormill_core::coverage::hash;
 use rumormill_core::escape::without_colours;
 use rumormill_core::plan::{SiteSet, Strike};
 use rumormill_core::secrets::mask;
@@ -11,11 +12,11 @@ use rumormill_kernel::linux::REPORT_STREAM;
 use super::Supervised;
 use super::events::{Body, Message, Timer};
 use super::log::Log;
-use crate::lock;
 use crate::machine::activation::{Activation, Cause, Outcome, Question};
 use crate::machine::harness::REMARKS;
 use crate::machine::sdk::{GREETING, STOP_STREAM};
 use crate::reuse::shared_start::Starting;
+use crate::{PROJECT, lock};
 
 /// Threads wake at multiples of this many nanoseconds, which saves the events of short sleeps.
 const TIMER_SLACK: u64 = 500_000;
@@ -48,6 +49,9 @@ impl Supervised {
                 self.starting.take_if(|starting| starting.is_over(clocks.monotonic, cx.situation().shared_start))
             {
                 self.outcome_of(cx, Activation::new(Clocks::default(), Cause::Reseed(own_seed)));
+            }
+            if let Some(seed) = self.take_new_timing(cx) {
+                self.outcome_of(cx, Activation::new(Clocks::default(), Cause::Reseed(seed)));
             }
             // Seeds that watched other sites could not share their start.
             let is_shared = self.starting.is_some() && cx.situation().incarnation == 0;
@@ -89,6 +93,13 @@ impl Supervised {
         }
     }
 
+    /// Returns the seed of the host's further choices, once after each [retiming](rumormill_core::plan::Fault::Retime).
+    fn take_new_timing(&mut self, cx: &Context<'_, Self>) -> Option<u64> {
+        let timing = cx.situation().timing;
+        let is_new = self.starting.is_none() && std::mem::replace(&mut self.timing, timing) != timing;
+        is_new.then(|| hash(&(timing, self.number, cx.situation().incarnation)))
+    }
+
     fn take_input(&mut self, clocks: Clocks) -> Option<Cause> {
         if self.starting.as_ref().is_some_and(|starting| starting.holds_input(clocks.monotonic)) {
             return None;
@@ -111,7 +122,7 @@ impl Supervised {
         let mut log = Log::default();
         for (stream, line) in lines {
             if self.read_line(cx, stream, &line) {
-                let plain = without_colours(&line);
+                let plain = without_colours(&line).replace(PROJECT, ".");
                 let line = mask(&plain);
                 log.add(cx, &line);
                 self.tail.push(&line);

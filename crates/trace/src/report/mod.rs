@@ -2,6 +2,7 @@
 
 mod charts;
 mod failure;
+mod findings;
 mod formatting;
 mod graph;
 mod plots;
@@ -21,6 +22,7 @@ use crate::scan::Scan;
 use crate::summary::{Summary, Tally};
 use crate::{Link, Meter, Metrics, Run, RunFile, State};
 pub use failure::Explanation;
+pub use findings::{Finding, Suite, Trend, junit};
 use formatting::{bytes, count, seconds};
 pub(crate) use rerun::read_embedded;
 pub use search::{SearchPage, SearchRow};
@@ -34,15 +36,11 @@ const COLUMNS: usize = 120;
 /// Renders a self-contained HTML report. The recorder writes one when a run ends, so this is for interrupted runs.
 #[must_use]
 pub fn report(run: &Run) -> String {
-    report_with(run, None)
-}
-
-fn report_with(run: &Run, search: Option<&SearchPage>) -> String {
     let (mut scan, mut aggregates) = (Scan::new(run), Aggregates::default());
     while let Some(event) = scan.next() {
         aggregates.add(&event);
     }
-    Page { search, ..page_of(run.file(), &mut aggregates, &scan.notes, Some(run)) }.to_string()
+    page(run.file(), &mut aggregates, &scan.notes, Some(run))
 }
 
 /// The streaming aggregates from which a report is rendered.
@@ -76,15 +74,11 @@ impl Aggregates {
 
 /// Renders the report. `run` provides the events for the violation diagrams.
 pub(crate) fn page(file: &RunFile, aggregates: &mut Aggregates, damage: &[String], run: Option<&Run>) -> String {
-    page_of(file, aggregates, damage, run).to_string()
-}
-
-fn page_of<'a>(file: &'a RunFile, aggregates: &'a mut Aggregates, damage: &[String], run: Option<&Run>) -> Page<'a> {
     let mut summary = aggregates.tally.summary();
     summary.notes.splice(0..0, damage.iter().cloned());
     let metrics = aggregates.meter.metrics(COLUMNS, None);
     let violations = failure::sections(file, run, &aggregates.names);
-    Page { file, summary, metrics, links: aggregates.tally.links(), violations, names: &aggregates.names, search: None }
+    Page { file, summary, metrics, links: aggregates.tally.links(), violations, names: &aggregates.names }.to_string()
 }
 
 struct Page<'a> {
@@ -94,23 +88,15 @@ struct Page<'a> {
     links: Vec<Link>,
     violations: String,
     names: &'a Names,
-    /// The search that has found this run.
-    search: Option<&'a SearchPage>,
 }
 
 impl Display for Page<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(search) = self.search {
-            search.top(f)?;
-        } else {
-            let title = if self.file.title.is_empty() { &self.file.experiment } else { &self.file.title };
-            head(f, &self.file.name)?;
-            writeln!(f, "<h1>{}</h1>\n<p class=\"quiet\">{}</p>", xml(title), xml(&self.file.name))?;
-        }
+        let title = if self.file.title.is_empty() { &self.file.experiment } else { &self.file.title };
+        head(f, &self.file.name)?;
+        writeln!(f, "<h1>{}</h1>\n<p class=\"quiet\">{}</p>", xml(title), xml(&self.file.name))?;
         self.verdict(f)?;
-        if self.search.is_none() {
-            self.repeat(f)?;
-        }
+        self.repeat(f)?;
         f.write_str(&self.violations)?;
         self.facts(f)?;
         self.targets(f)?;

@@ -44,13 +44,18 @@ fn is_replayable(file: &RunFile) -> bool {
     file.mode == Mode::Sim && has_finished && file.digest.is_some()
 }
 
-/// Embeds the run file if the run can be replayed. Characters that are special in HTML are written as JSON escapes.
+/// Embeds the run file if the run can be replayed.
 pub(super) fn embed(f: &mut fmt::Formatter<'_>, file: &RunFile) -> fmt::Result {
     if !is_replayable(file) {
         return Ok(());
     }
-    let json = serde_json::to_string(file).map_err(|_| fmt::Error)?;
-    writeln!(f, "{EMBEDDED}{}</pre>", json.replace('<', r"\u003c").replace('>', r"\u003e").replace('&', r"\u0026"))
+    writeln!(f, "{EMBEDDED}{}</pre>", as_html(file)?)
+}
+
+/// Returns JSON in which the characters that are special in HTML are escapes.
+pub(super) fn as_html(value: &impl serde::Serialize) -> Result<String, fmt::Error> {
+    let json = serde_json::to_string(value).map_err(|_| fmt::Error)?;
+    Ok(json.replace('<', r"\u003c").replace('>', r"\u003e").replace('&', r"\u0026"))
 }
 
 /// Reads the `run.json` that is embedded in an HTML report.

@@ -1,10 +1,10 @@
-//! The report on a search: its verdict and its table of faults, above the report on its failing run.
+//! The report on a search: its verdict, its table of faults, what it has exercised, and its findings.
 
 use std::fmt;
 
 use rumormill_core::Outcome;
 
-use super::{head, pre, report_with};
+use super::{Finding, Trend, findings, head, pre, rerun};
 use crate::Run;
 use crate::export::xml;
 
@@ -26,9 +26,13 @@ pub struct SearchPage {
     pub rows: Vec<SearchRow>,
     /// The sentences that explain it.
     pub legend: Vec<&'static str>,
-    /// The command that repeats the failure.
-    pub command: Option<String>,
-    /// What the page shows in place of a failing run.
+    /// The findings, each with a recording of its shrunk run.
+    pub findings: Vec<(Finding, Option<Run>)>,
+    /// The number of all runs.
+    pub runs: u64,
+    /// What the search has checked, tried and never reached.
+    pub exercised: String,
+    /// Its counters.
     pub details: String,
 }
 
@@ -45,30 +49,30 @@ pub struct SearchRow {
 }
 
 impl SearchPage {
-    /// Renders the page. `failure` is a recording of the shrunk run.
+    /// Renders the page.
     #[must_use]
-    pub fn html(&self, failure: Option<&Run>) -> String {
-        if let Some(run) = failure {
-            return report_with(run, Some(self));
-        }
-        let top = fmt::from_fn(|f| self.top(f));
-        let open = if self.outcome == Some(Outcome::Completed) { "" } else { " open" };
-        format!("{top}<details{open}><summary>Details</summary><pre>{}</pre></details>\n</html>\n", pre(&self.details))
+    pub fn html(&self) -> String {
+        fmt::from_fn(|f| self.write(f)).to_string()
     }
 
-    pub(super) fn top(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    fn write(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         head(f, &self.title)?;
         writeln!(f, "<h1>{}</h1>", xml(&self.title))?;
         let class = self.outcome.map_or("quiet", Outcome::name);
         writeln!(f, "<p class=\"verdict {class}\">{}</p>", pre(&self.verdict))?;
         self.remarks.iter().try_for_each(|remark| writeln!(f, "<p>{}</p>", pre(remark)))?;
+        findings::table(f, &self.findings, self.runs)?;
         if !self.rows.is_empty() {
             self.table(f)?;
         }
-        if let Some(command) = &self.command {
-            writeln!(f, "<h2>The shrunk failure</h2>\n<pre class=\"commands\">{}</pre>", xml(command))?;
+        writeln!(f, "<h2>What was exercised</h2><pre>{}</pre>", pre(&self.exercised))?;
+        writeln!(f, "<details><summary>Counters</summary><pre>{}</pre></details>", pre(&self.details))?;
+        for (number, (finding, run)) in (1..).zip(&self.findings).filter(|(_, (it, _))| it.trend != Trend::Gone) {
+            findings::section(f, number, finding, run.as_ref())?;
         }
-        Ok(())
+        // `rumormill replay` repeats the first.
+        self.findings.iter().find_map(|(_, run)| run.as_ref()).map_or(Ok(()), |run| rerun::embed(f, run.file()))?;
+        writeln!(f, "</html>")
     }
 
     fn table(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -5,6 +5,7 @@ use rumormill_core::behaviour::Behaviour;
 
 use super::{Life, Program};
 use crate::fs::{FileType, ROOT};
+use crate::linux::context::lower_of;
 use crate::linux::prelude::*;
 use crate::linux::time::TimerKey;
 use crate::linux::vfs::{Access, Place};
@@ -104,9 +105,14 @@ impl Context<'_> {
         mut arguments: Vec<Vec<u8>>,
         environment: Vec<Vec<u8>>,
     ) -> Result {
+        let start = lower_of(self.guest).start_of(path);
+        if let Some((start, name)) = start.as_ref().zip(arguments.first_mut()) {
+            name.clone_from(start);
+        }
+        let path = start.as_deref().unwrap_or(path);
         let node = self.find_executable(place, path, &mut arguments)?;
         // The real kernel would take the dynamic loader from the real root.
-        let has_own_root = self.kernel.machine.container().is_some() || self.process().root != Place::Node(ROOT);
+        let has_own_root = lower_of(self.guest).has_own_loaders() || self.process().root != Place::Node(ROOT);
         let (layout, loader) = has_own_root.then(|| self.read_layout(node)).transpose()?.unzip();
         let mut ids = self.credentials().clone();
         let may_gain = !self.process().settings.has_no_new_privileges;
@@ -146,7 +152,10 @@ impl Context<'_> {
             if start.starts_with(ELF) {
                 return if start.starts_with(ELF_64) { Ok(node) } else { refuse("a program of 32 bits") };
             }
-            let words = interpreter_of(&start).ok_or(ENOEXEC)?;
+            let mut words = interpreter_of(&start).ok_or(ENOEXEC)?;
+            if let Some(interpreter) = lower_of(self.guest).start_of(&words[0]) {
+                words[0] = interpreter;
+            }
             let script = std::mem::replace(&mut path, words[0].clone());
             arguments.splice(..arguments.len().min(1), words.into_iter().chain([script]));
             place = self.find(Fd::HERE, &path, AtFlags::empty())?;

@@ -13,11 +13,11 @@ use rumormill_kernel::driver::{Boot, Clocks, Input};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::Deployment;
 use crate::deployment::declared::Declared;
 use crate::machine::activation::{Activation, Birth, Cause, Outcome};
 use crate::peer::tail::Tail;
 use crate::reuse::lives::Lives;
+use crate::{Deployment, Installation};
 
 const SERVER: &str = include_str!("../../../python/_workload.py");
 
@@ -36,14 +36,15 @@ pub(super) struct Script {
 }
 
 impl Script {
-    pub fn start(name: &str, path: &Path, timeout: Duration) -> Result<Self, String> {
+    pub fn start(name: &str, path: &str, installation: &Installation, timeout: Duration) -> Result<Self, String> {
         // As a client, it can import `rumormill.client`.
-        let declared = Declared { command: vec![crate::python::interpreter()], client: true, ..Declared::default() };
+        let declared = Declared { command: vec![installation.python.clone()], client: true, ..Declared::default() };
         let mut deployment = Deployment::new(vec![declared], Path::new("/"), timeout);
+        deployment.install(installation.clone());
         deployment.is_mostly_idle = true;
         deployment.set_snapshot_memory(0);
         let mut host = deployment.host(&["workload".into()], 0, &Parameters::default())?;
-        host.command.extend(["-c".into(), SERVER.into(), path.display().to_string()]);
+        host.command.extend(["-c".into(), SERVER.into(), path.into()]);
         let mut lives = Lives::new(Arc::new(deployment));
         let situation = Situation::of_today(FileSystemModel::Default);
         let boot = Boot { journal: Vec::new(), situation, power_cut_seed: 0, rng: Rng::new(0) };

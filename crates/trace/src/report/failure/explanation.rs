@@ -43,9 +43,11 @@ pub(super) fn select(story: &Explanation, run: &Run, evidence: &mut Evidence) {
     }
 }
 
-/// Finds the fault that the turning point quotes. A fault of one message is never a step, so a stored explanation
-/// has only these words for it.
+/// Finds the fault that is the cause. An explanation of release 0.1.3 or earlier has only words for it.
 pub(super) fn turning_fault(story: &Explanation, run: &Run) -> Option<Event> {
+    if let Some(cause) = story.cause {
+        return run.find(&[cause]).into_iter().find(|event| event.kind == Kind::Fault);
+    }
     let (_, quoted) = story.turning_point.first()?.split_once("without the fault at ")?;
     run.events().flatten().filter(|event| event.kind == Kind::Fault).find(|fault| {
         let text = story.names.in_fault(fault.text.trim_end_matches('…'));
@@ -114,7 +116,8 @@ pub(super) fn steps(f: &mut fmt::Formatter<'_>, story: &Explanation, focus: Opti
         write!(f, r#"<li id="step-{}" data-event="{}">{}"#, index + 1, step.event.0, link(index))?;
         write!(f, "<time>{}</time><div>", format_time(step.time))?;
         if story.turning_step == Some(index) {
-            f.write_str(r#"<b class="turning">From the turning point</b> "#)?;
+            let name = if story.cause.is_some() { "Cause" } else { "From the turning point" };
+            write!(f, r#"<b class="turning">{name}</b> "#)?;
         }
         if focus.is_some_and(|focus| focus.id == step.event) {
             f.write_str(r#"<b class="violated">◆ Violation</b> "#)?;

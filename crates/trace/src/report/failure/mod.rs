@@ -2,6 +2,7 @@
 
 mod diagram;
 mod explanation;
+mod lead;
 mod select;
 mod views;
 
@@ -30,7 +31,7 @@ pub struct Explanation {
     pub event: Option<EventId>,
     /// The delivery that did the damage, if one is known: the last of the explanation's steps that truncated a log.
     pub cause: Option<EventId>,
-    /// The time of the fault without which the run passes, if there is one.
+    /// The time of the fault that is the cause, if one is.
     pub turning_point: Option<Instant>,
     /// The peers involved.
     pub peers: Vec<u64>,
@@ -111,11 +112,16 @@ pub(super) fn sections(file: &RunFile, run: Option<&Run>, names: &Names) -> Stri
 fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Option<&Story>) -> impl Display {
     fmt::from_fn(move |f| {
         f.write_str("<section class=\"failure\">")?;
+        story.iter().try_for_each(|story| lead::headline(f, story))?;
         heading(f, violation, evidence)?;
-        story.iter().try_for_each(|story| explanation::lines(f, &story.story))?;
+        match story {
+            Some(story) if !story.events.is_empty() => lead::events(f, story)?,
+            // Release 0.1.3 has stored only lines.
+            _ => story.iter().try_for_each(|story| explanation::lines(f, &story.story))?,
+        }
+        story.iter().try_for_each(|story| explanation::turning_point(f, story).and_then(|()| lead::curve(f, story)))?;
         views.logs(f)?;
         views.quotes(f, story.map_or(&[], |story| &story.steps))?;
-        story.iter().try_for_each(|story| explanation::turning_point(f, story))?;
         if let Some(diagram) = Diagram::new(evidence) {
             let caption = "Events are in order from left to right, not to scale. A cross is a lost message or a crash, \
                            and a dashed line a fault.";

@@ -1,0 +1,129 @@
+//! Fits a failure onto one screen: a sentence, the few events that matter, and the cause.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Explanation, WIDTH, wrap};
+use crate::Instant;
+
+/// A screen has so many lines, with what its caller adds.
+pub const SCREEN_LINES: usize = 25;
+
+/// The most lines of a sentence, of a violation's own text, and of an event.
+const SENTENCE_LINES: usize = 3;
+const TEXT_LINES: usize = 6;
+const EVENT_LINES: usize = 2;
+
+/// A longer name does not widen the column.
+const NAME_WIDTH_MAX: usize = 16;
+
+/// An event that matters to a failure.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Highlight {
+    /// The time on the run's clock.
+    pub time: Instant,
+    /// The name of its peer. It is empty for the network.
+    pub who: String,
+    /// What that does.
+    pub text: String,
+    /// Events of a lower rank matter more, and are the last to be left out.
+    pub rank: u8,
+}
+
+/// How many of the runs that branch off at one moment still fail.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Share {
+    /// The moment.
+    pub time: Instant,
+    /// The runs that have failed in the same way.
+    pub failures: u32,
+    /// All runs.
+    pub runs: u32,
+}
+
+impl Share {
+    /// Returns the share, from 0 to 1.
+    #[must_use]
+    pub fn fraction(self) -> f64 {
+        f64::from(self.failures) / f64::from(self.runs.max(1))
+    }
+}
+
+/// Wraps a text into at most so many lines. Its end often has the result, so a longer one loses its middle.
+#[doc(hidden)]
+#[must_use]
+pub fn fit(text: &str, width: usize, lines_max: usize) -> Vec<String> {
+    let letters = Vec::from_iter(text.trim_end().chars().map(|it| if it.is_control() { ' ' } else { it }));
+    let mut lines = wrap(&String::from_iter(&letters), width);
+    if lines.len() > lines_max {
+        let tail = String::from_iter(&letters[letters.len() - width / 3..]);
+        lines.truncate(lines_max);
+        let last = &mut lines[lines_max - 1];
+        *last = format!("{} … {tail}", String::from_iter(last.chars().take(width - width / 3 - 3)));
+    }
+    lines
+}
+
+/// Returns the first lines of a violation's text and, of a quoted log or traceback, also the last.
+fn excerpt(text: &str) -> Vec<String> {
+    let mut lines = Vec::from_iter(text.lines().filter(|line| !line.trim().is_empty()));
+    if lines.len() > TEXT_LINES {
+        lines.splice(2..lines.len() - (TEXT_LINES - 3), ["    …"]);
+    }
+    let lines_each = (TEXT_LINES / lines.len().max(1)).min(SENTENCE_LINES);
+    lines.iter().flat_map(|line| fit(line, WIDTH, lines_each)).collect()
+}
+
+impl Explanation {
+    /// Formats a failure in at most `lines_max` lines: a sentence, the violation's own `text`, the events and the cause.
+    #[must_use]
+    pub fn screen(&self, sentence: &str, text: &str, lines_max: usize) -> Vec<String> {
+        let mut lines = [fit(sentence, WIDTH, SENTENCE_LINES), excerpt(text)].concat();
+        let cause = self.turning_point.iter().take(1).chain(&self.advice);
+        let cause = Vec::from_iter(cause.flat_map(|sentence| fit(sentence, WIDTH, SENTENCE_LINES)));
+        let room = lines_max.saturating_sub(lines.len() + cause.len() + 2);
+        for section in [self.event_lines(room), cause] {
+            lines.extend(section.first().map(|_| String::new()));
+            lines.extend(section);
+        }
+        lines
+    }
+
+    /// Formats the events that fit into so many lines, in the order of their times.
+    fn event_lines(&self, mut room: usize) -> Vec<String> {
+        let widths = self.events.iter().map(|event| event.who.chars().count());
+        let name_width = widths.filter(|width| *width <= NAME_WIDTH_MAX).max().unwrap_or(0);
+        let mut by_rank = Vec::from_iter(self.events.iter().enumerate());
+        by_rank.sort_by_key(|(_, event)| event.rank);
+        let mut shown = std::collections::BTreeMap::new();
+        for (index, Highlight { time, who, text, .. }) in by_rank {
+            if room == 0 {
+                break;
+            }
+            let who = String::from_iter(who.chars().take(2 * NAME_WIDTH_MAX));
+            let head = format!("{:>8.3} s  {who:name_width$}  ", time.as_secs_f64());
+            let indent = " ".repeat(head.chars().count());
+            let texts = fit(text, WIDTH - indent.len(), EVENT_LINES.min(room));
+            room -= texts.len();
+            let heads = [&head].into_iter().chain(std::iter::repeat(&indent));
+            shown.insert(index, Vec::from_iter(heads.zip(texts).map(|(head, text)| format!("{head}{text}"))));
+        }
+        shown.into_values().flatten().collect()
+    }
+}
+
+#[test]
+fn any_failure_fits_its_screen_and_keeps_what_matters_most() {
+    let long = "word ".repeat(500) + &"x".repeat(500);
+    let event =
+        |rank: u8| Highlight { who: long.clone(), text: format!("rank {rank} {long}"), rank, ..Highlight::default() };
+    let events = (0..40).rev().map(event).collect();
+    let explanation = Explanation { events, turning_point: vec![long.clone()], ..Explanation::default() };
+    let lines = explanation.screen(&long, &format!("{long}\n").repeat(30), 20);
+    assert_eq!(lines.len(), 20, "{lines:#?}");
+    assert!(lines.iter().all(|line| line.chars().count() <= WIDTH), "{lines:#?}");
+    assert!(lines.concat().contains("rank 0 ") && !lines.concat().contains("rank 3 "), "{lines:#?}");
+}

@@ -1,0 +1,159 @@
+//! Puts operations, replies, steps and whole failures into plain words.
+
+use rumormill_check::plain_words;
+use rumormill_check::workload::{RECOVERS, success_of};
+use rumormill_core::Outcome;
+use rumormill_core::explanation::{Change, Names, Step};
+use rumormill_core::facts::quotation::without_output;
+use rumormill_core::facts::{FileChange, Symptom};
+use rumormill_core::property::label;
+use serde_json::Value;
+
+use super::narrate::shorten_to;
+use crate::Report;
+
+/// How much of a message is quoted in a step, and how many changes and effects follow it.
+const INPUT_MAX: usize = 100;
+const RESULTS_MAX: usize = 4;
+
+/// Returns the sentence that announces a failure. `system` is the name of what has served the clients.
+pub(super) fn headline(report: &Report, names: &Names, system: &str) -> String {
+    let text = without_output(report.failure_text());
+    let own_words = names.in_violation(text.trim().lines().next().unwrap_or_default());
+    let own_words = own_words.trim_end_matches([':', '.']);
+    let Some(violation) = report.violations.first() else {
+        return match report.outcome {
+            Outcome::TimeLimit => "the run did not finish within its time limit".into(),
+            _ => own_words.into(),
+        };
+    };
+    let who = (violation.peer > 0).then(|| names.of(violation.peer));
+    match report.symptom() {
+        Symptom::Anomaly { kind, .. } if let Some(words) = plain_words(kind) => format!("{system} {words}"),
+        Symptom::Unrecovered { service } => format!("{service} never recovered from the faults"),
+        _ if violation.property == RECOVERS => format!("{system} stopped answering, and never recovered"),
+        _ if own_words.is_empty() => format!("{} does not hold", label(&violation.property)),
+        _ => match who
+            .filter(|who| !own_words.contains(who) && !own_words.contains(&format!("peer {}", violation.peer)))
+        {
+            Some(who) => format!("at {who}, {own_words}"),
+            None => own_words.into(),
+        },
+    }
+}
+
+fn value(json: &Value) -> String {
+    match json {
+        Value::String(text) if !text.is_empty() && !text.contains(char::is_whitespace) => text.clone(),
+        Value::Array(items) => format!("[{}]", Vec::from_iter(items.iter().map(value)).join(", ")),
+        Value::Object(fields) => {
+            let fields = fields.iter().map(|(name, field)| format!("{name}: {}", value(field)));
+            format!("{{{}}}", Vec::from_iter(fields).join(", "))
+        }
+        other => other.to_string(),
+    }
+}
+
+/// Returns `add 61` for `{"f":"add","value":61}` and for `{"add":61}`.
+pub(super) fn operation(text: &str) -> String {
+    let mut fields = match serde_json::from_str(text) {
+        Ok(Value::Object(fields)) => fields,
+        Ok(Value::String(name)) => return name,
+        _ => return text.into(),
+    };
+    let (name, argument) = match fields.remove("f") {
+        Some(name) => (value(&name), fields.remove("value")),
+        None if let [(name, argument)] = Vec::from_iter(&fields)[..] => return format!("{name} {}", value(argument)),
+        None => return value(&fields.into()),
+    };
+    let argument = argument.filter(|it| !it.is_null()).map(|it| value(&it));
+    let others = fields.iter().map(|(name, field)| format!("{name}={}", value(field)));
+    Vec::from_iter([name].into_iter().chain(argument).chain(others)).join(" ")
+}
+
+/// Returns `ok` for a reply that only repeats its call, and otherwise its value or its error.
+pub(super) fn reply(call: &str, text: &str) -> String {
+    let Ok(json) = serde_json::from_str::<Value>(text) else { return text.into() };
+    let error = ["error", "Err"].iter().find_map(|name| json.get(name)).map(|error| format!(" ({})", value(error)));
+    let is_write = !crate::calls::is_read(call);
+    let argument = serde_json::from_str::<Value>(call).unwrap_or_default().get("value").cloned();
+    let result = if json["type"] == "ok" { &json["value"] } else { json.get("Ok").unwrap_or(&json) };
+    match success_of(text) {
+        None => format!("outcome unknown{}", error.unwrap_or_default()),
+        Some(false) => format!("failed{}", error.unwrap_or_default()),
+        Some(true) if is_write && (result.is_null() || Some(result) == argument.as_ref()) => "ok".into(),
+        Some(true) => value(result),
+    }
+}
+
+/// Returns what a program does to a file, such as `writes 31 bytes to log`.
+pub(super) fn file_change(change: &FileChange) -> String {
+    let text = match change {
+        FileChange::Write { path, bytes, .. } => format!("writes {bytes} bytes to {path}"),
+        FileChange::Punch { path, .. } => format!("punches a hole in {path}"),
+        other => other.to_string().replacen(' ', "s ", 1),
+    };
+    // A program starts in this folder.
+    text.replace(" /host/", " ")
+}
+
+/// Whether a change takes items from a collection, as the truncation of a log does.
+pub(super) fn is_removal(Change { before, after, .. }: &Change) -> bool {
+    let items =
+        |text: &str| text.split(']').next().unwrap_or(text).split([' ', '[']).filter(|it| !it.is_empty()).count();
+    match (before, after) {
+        (Some(before), Some(after)) => before.starts_with('[') && items(after) < items(before) && items(after) > 0,
+        (before, _) => before.is_some(),
+    }
+}
+
+/// Returns a step without its peer's name: its input, its notes, and its most visible changes.
+pub(super) fn step(step: &Step, names: &Names) -> String {
+    let name = names.of(step.peer);
+    let mut text = match &step.sent {
+        Some((from, sent, _)) => {
+            let again = if step.summary.contains(" a duplicate ") { "a duplicate of " } else { "" };
+            let message = shorten_to(innermost(&step.input), INPUT_MAX);
+            format!("gets {again}{message} (from {}, sent at {:.3} s)", names.of(*from), sent.as_secs_f64())
+        }
+        None => {
+            let headline = shorten_to(&step.headline(), INPUT_MAX + name.len());
+            let rest = headline.strip_prefix(&name).unwrap_or(&headline);
+            rest.trim_start_matches("'s").trim_start().replacen("is asked: ", "is asked to ", 1)
+        }
+    };
+    // What a protocol publishes is meant for people, and its fields and its disk say the same again.
+    let views =
+        Vec::from_iter(step.changes.iter().filter_map(|it| Some(it.to_string().strip_prefix("view.")?.to_string())));
+    let is_of_disk = |effect: &&String| effect.starts_with("writes ") || effect.starts_with("deletes ");
+    let effects =
+        step.effects.iter().filter(|effect| views.is_empty() || !is_of_disk(effect) && !effect.starts_with("becomes "));
+    let effects =
+        Vec::from_iter(effects.map(|effect| effect.trim_start_matches("! ").trim_start_matches("note: ").to_string()));
+    let changes = if views.is_empty() { step.changes.iter().map(ToString::to_string).collect() } else { views };
+    for result in changes.iter().take(RESULTS_MAX).chain(effects.iter().take(RESULTS_MAX)) {
+        text += &format!("; {result}");
+    }
+    text
+}
+
+/// Leaves out the envelopes of a message: `Vote { term: 2 }` of `Raft(Message { id: 1, body: Vote { term: 2 } })`.
+fn innermost(message: &str) -> &str {
+    let in_variant = message
+        .split_once('(')
+        .filter(|(name, rest)| name.chars().all(char::is_alphabetic) && rest.starts_with(char::is_uppercase));
+    let message =
+        in_variant.and_then(|(_, rest)| rest.strip_suffix(')')).filter(|rest| rest.ends_with('}')).unwrap_or(message);
+    let body = message.split_once(", body: ").and_then(|(_, body)| body.strip_suffix(" }"));
+    body.filter(|body| body.starts_with(char::is_uppercase)).unwrap_or(message)
+}
+
+#[test]
+fn operations_and_replies_lose_their_json() {
+    let add = r#"{"f":"add","value":61}"#;
+    assert_eq!([add, r#"{"add":61}"#, "add 61"].map(operation), ["add 61"; 3]);
+    assert_eq!(operation(r#"{"f":"cas","key":"a b","value":[3,7]}"#), r#"cas [3, 7] key="a b""#);
+    assert_eq!(reply(add, r#"{"type":"ok","value":61}"#), "ok");
+    assert_eq!(reply(add, r#"{"type":"info","error":"timeout"}"#), "outcome unknown (timeout)");
+    assert_eq!(reply(r#"{"f":"read","value":null}"#, r#"{"type":"ok","value":null}"#), "null");
+}
