@@ -18,6 +18,9 @@ mod evidence;
 mod examples;
 mod exhaustive;
 mod explore;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod findings;
+mod fixes;
 mod help;
 mod histories;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -31,6 +34,8 @@ mod maelstrom;
 mod mistakes;
 mod movies;
 mod outputs;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod packs;
 mod prompt;
 mod python;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

@@ -9,7 +9,7 @@ use crate::supervised::violation;
 use crate::support::{CommandOutput, finish, folder, root, rumormill};
 
 /// Returns a `PATH` with the servers and their clients' Python, which must have `program`.
-fn path_with(program: &str) -> String {
+pub fn path_with(program: &str) -> String {
     let mut folders = vec![target_folder().join("clients/bin"), "/usr/lib/rabbitmq/bin".into()];
     folders.extend(fs::read_dir("/usr/lib/postgresql").into_iter().flatten().map(|it| it.unwrap().path().join("bin")));
     folders.extend(std::env::split_paths(&std::env::var("PATH").unwrap()));

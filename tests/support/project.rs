@@ -70,10 +70,14 @@ impl Project {
         self.write("t.star", &format!("experiment(title = 't', protocol = servers({servers}), {rest})"));
     }
 
-    pub fn run(&self, words: &str) -> CommandOutput {
+    pub fn command(&self) -> Command {
         let mut command = rumormill(self.path());
-        command.env("RUMORMILL_CACHE", self.path().join("cache")).args(shlex::split(words).unwrap());
-        finish(command.spawn().unwrap())
+        command.env("RUMORMILL_CACHE", self.path().join("cache"));
+        command
+    }
+
+    pub fn run(&self, words: &str) -> CommandOutput {
+        finish(self.command().args(shlex::split(words).unwrap()).spawn().unwrap())
     }
 
     /// Returns what the hosts print in a run of a file, each line after its host's name.

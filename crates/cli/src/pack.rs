@@ -20,6 +20,9 @@ const READERS: [&str; 5] = ["run", "replay", "logs", "debug", "verify"];
 /// Files outside the project are listed by their folders of this depth.
 const GROUP_DEPTH: usize = 4;
 
+/// The files in these folders of a project are listed as one.
+const PACKAGES: [&str; 2] = ["site-packages", "node_modules"];
+
 /// Write a saved failure with all programs, libraries and files that its hosts read
 #[derive(clap::Parser)]
 #[command(after_help = "\
@@ -65,7 +68,8 @@ pub(crate) fn unpack_arguments(command: &str, mut arguments: Vec<OsString>) -> R
 fn listing<'a>(files: impl Iterator<Item = &'a PackedFile>) -> Vec<String> {
     let mut groups = BTreeMap::<PathBuf, (u64, u64, &Path)>::new();
     for file in files {
-        let depth = if file.is_of_project { usize::MAX } else { GROUP_DEPTH };
+        let packages = file.path.components().position(|part| PACKAGES.iter().any(|name| part.as_os_str() == *name));
+        let depth = if file.is_of_project { packages.map_or(usize::MAX, |place| place + 1) } else { GROUP_DEPTH };
         let (count, bytes, _) =
             groups.entry(file.path.components().take(depth).collect()).or_insert((0, 0, &file.path));
         *count += 1;

@@ -13,8 +13,8 @@ use crate::trace::EventId;
 pub use names::Names;
 pub use screen::{Highlight, SCREEN_LINES, Share, fit};
 
-/// The line width at which [`Explanation::lines`] wraps state changes and final states.
-const WIDTH: usize = 120;
+/// The columns of a screen. [`Explanation::lines`] wraps state changes and final states at it too.
+pub const WIDTH: usize = 120;
 
 /// The indentation of a step's details.
 const INDENT: usize = 18;

@@ -184,12 +184,14 @@ impl Prepared {
     }
 
     /// Saves and announces a failure of whole programs before it is shrunk, since that can take minutes.
+    /// `next` says when that will be.
     fn save_unshrunk(
         &self,
         settings: &Settings,
         report: &Report,
         folder: &Path,
         note: Option<fn(&str)>,
+        next: &str,
     ) -> Option<PathBuf> {
         let program = self.protocol.program()?;
         let is_isolated = program.arguments.contains_key(rumormill_experiment::Program::ISOLATE);
@@ -205,7 +207,7 @@ impl Prepared {
             let ends = without_output(&ends);
             let ends = ends.lines().next().unwrap_or_default();
             let run = self.row_of(settings).map_or(format!("seed {}", settings.seed), |fault| format!("`{fault}`"));
-            note(&format!("{run} {ends}\nshrinking it; {place}"));
+            note(&format!("{run} {ends}\n{next}; {place}"));
         }
         file.ok()
     }
@@ -331,7 +333,12 @@ impl Workbench {
         let unshrunk = Mutex::new(BTreeMap::<String, (Size, Option<PathBuf>)>::new());
         let unshrunk = || unshrunk.lock().unwrap_or_else(PoisonError::into_inner);
         let first_failing_row = std::sync::Once::new();
+        let size_before = |settings: &Settings, report: &Report, next: &str| {
+            let file = || prepared.save_unshrunk(settings, report, search.folder, self.registry.note, next);
+            unshrunk().entry(Cause::name_of(report)).or_insert_with(|| (Size::of(settings, report), file())).0
+        };
         let report = |step: Progress<'_>| match step {
+            Progress::Found { settings, report } => _ = size_before(settings, report, "it will be shrunk at the end"),
             Progress::Tried { seed, outcome } => progress(Step::Tried { seed, outcome }),
             Progress::Tabled { rows, failed } => {
                 if let Some((fault, note)) = failed.filter(|fault| *fault != "none").zip(self.registry.note) {
@@ -340,9 +347,7 @@ impl Workbench {
                 progress(Step::Tabled { rows });
             }
             Progress::Shrinking { tries, settings, report } => {
-                let now = Size::of(settings, report);
-                let save = || (now, prepared.save_unshrunk(settings, report, search.folder, self.registry.note));
-                let was = unshrunk().entry(Cause::name_of(report)).or_insert_with(save).0;
+                let (was, now) = (size_before(settings, report, "shrinking it"), Size::of(settings, report));
                 progress(Step::Shrinking { seed: settings.seed, tries, was, now });
             }
             _ => {}

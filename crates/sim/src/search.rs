@@ -110,6 +110,13 @@ pub enum Progress<'a> {
         /// How its run ended.
         outcome: Outcome,
     },
+    /// A search that goes on after failures has its first of a new cause.
+    Found {
+        /// The failing run.
+        settings: &'a Settings,
+        /// Its report.
+        report: &'a Report,
+    },
     /// The search has ended with a failure, which is being shrunk.
     Shrinking {
         /// The number of shrinking attempts so far, starting at 0.

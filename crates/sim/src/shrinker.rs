@@ -5,7 +5,7 @@
 //!
 //! Failing in the same way means that an anomaly keeps its name, a panic its source location, and a server its signal
 //! or exit code and the place that its crash report names. If fewer peers fail even without faults, all peers stay.
-//! Once no entry of a long plan can go, one can also go if a neighbour of the smaller plan fails.
+//! An entry can also go if a neighbour of the smaller plan fails.
 //! A liveness failure keeps the times of its operations and recoveries.
 
 mod assertions;
@@ -13,6 +13,7 @@ mod calls;
 mod coarse;
 mod entries;
 mod nearby;
+mod odds;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -64,9 +65,8 @@ const RARE_RUNS: u64 = 3;
 /// Nor can it if one run has more events than this.
 const LONG_RUN: u64 = 10_000;
 
-/// How many neighbours of a smaller plan are tried, for protocols and for hosts.
-const NEIGHBOURS: u32 = 8;
-const NEIGHBOURS_OF_HOSTS: u32 = 2;
+/// A plan with this few faults and calls gets no neighbours.
+const FEW_ENTRIES: usize = 2;
 
 const MILLISECOND: Duration = Duration::from_millis(1);
 
@@ -116,8 +116,6 @@ pub(crate) fn confirm(search: &Search<'_>, failed: FailedRun, events: u64, is_ca
             needs_liveness: false,
             keeps_peers: false,
             style: if branched_at == Some(Duration::ZERO) { Style::Episodes } else { Style::Independent },
-            neighbours: 0,
-            passing_neighbours: 0,
             heard: None,
             tries: 0,
             events: 0,
@@ -172,9 +170,6 @@ struct Shrinker<'a> {
     keeps_peers: bool,
     /// Whether this is a liveness failure. If so, client calls and recoveries are not moved in time.
     is_liveness: bool,
-    /// How many neighbours a removal gets if it passes, and how many have passed since the last that failed.
-    neighbours: u32,
-    passing_neighbours: u32,
     /// The digest of a run that has been the best, and its cues.
     heard: Option<(Digest, Heard)>,
     tries: u32,
@@ -211,8 +206,12 @@ impl Shrinker<'_> {
         // Remove peers first: the failure is most likely to persist while all faults are still present.
         self.reduce_size();
         self.repeat_steps();
+        let is_minimal = !self.is_exhausted();
         self.budget = self.search.subject.shrink_budget;
-        self.remove_with_neighbours();
+        let Tally { faults, operations } = Tally::of(&self.best.plan);
+        if faults + operations > FEW_ENTRIES {
+            self.remove_unlikely(is_minimal);
+        }
         self.itemize(None);
         self.repeat_steps();
         // Without random conditions this succeeds only if no delay is left, which runs of processes are too dear to try.
@@ -222,15 +221,6 @@ impl Shrinker<'_> {
         {
             self.itemize(Some(min));
         }
-    }
-
-    fn remove_with_neighbours(&mut self) {
-        let Tally { faults, operations } = Tally::of(&self.best.plan);
-        if faults + operations > nearby::FEW_ENTRIES {
-            self.neighbours = if self.search.subject.reuses_work() { NEIGHBOURS_OF_HOSTS } else { NEIGHBOURS };
-            while self.remove_faults() {}
-        }
-        self.neighbours = 0;
     }
 
     fn repeat_steps(&mut self) {
@@ -453,9 +443,8 @@ impl Shrinker<'_> {
                 let indices = removable(&self.best.plan, chunk == 1 && !self.is_liveness);
                 let last = end.min(indices.len());
                 end = last.saturating_sub(chunk);
-                has_shrunk |= self.attempt_removal(|plan| {
-                    indices[end..last].iter().rev().for_each(|&at| drop(plan.faults.remove(at)))
-                });
+                has_shrunk |= self
+                    .attempt_plan(|plan| indices[end..last].iter().rev().for_each(|&at| drop(plan.faults.remove(at))));
             }
             chunk /= 2;
         }

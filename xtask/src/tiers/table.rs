@@ -18,6 +18,7 @@ pub const QUICK: &[&str] = &[
     "rumormill::cli containers::templates::a_race_of_two_drivers",
     "rumormill::cli exhaustive::",
     "rumormill::cli explore::",
+    "rumormill::cli fixes::",
     "rumormill::cli help::",
     "rumormill::cli histories::sample_histories",
     "rumormill::cli launched::",
@@ -104,6 +105,7 @@ pub const FULL: &[&str] = &[
     // The other packaged servers.
     "python test_server_bugs.py::test_the_default_search_finds_the_lost_update_of_mariadb",
     "rumormill::cli containers::examples::the_queue_with_postgresql",
+    "rumormill::cli packs::a_lost_row_of_postgresql",
     "rumormill::cli real_servers::the_general_workload_of_redis",
     "rumormill::cli real_servers::etcd_",
     "rumormill::cli real_servers::serves_after_a_crash_and_repeats::",

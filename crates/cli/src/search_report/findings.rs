@@ -1,5 +1,6 @@
 //! The findings of a search: one for each cause, compared with the last report, and perhaps accepted.
 
+use rumormill_core::explanation::WIDTH;
 use rumormill_core::property::label;
 use rumormill_run::{Cause, Failure, Found};
 use rumormill_trace::{Finding, Suite, Trend};
@@ -10,7 +11,6 @@ use crate::output;
 
 /// A screen has room for so many findings. The report has all.
 const LISTED_MAX: usize = 6;
-const WIDTH: usize = 120;
 
 /// Returns the findings of the last report. A search reads them before it begins, so that a bad file costs no time.
 pub(crate) fn previous(args: &FindingArgs) -> Result<Vec<Finding>, crate::Failure> {

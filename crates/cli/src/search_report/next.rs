@@ -7,6 +7,9 @@ use rumormill_run::Failure;
 use super::{program, shell_word};
 use crate::output;
 
+/// The purpose of a line of code. That is too long to follow it.
+const KEEP: &str = "To keep it as a test, add";
+
 /// A purpose, and the command that serves it.
 pub(crate) type Next = (&'static str, String);
 
@@ -29,7 +32,7 @@ pub(crate) fn of_saved(file: &Path, test: &str) -> Vec<Next> {
     let mut commands =
         vec![watch(file), command("See all steps", "replay", file, ""), command("Test your fix", "verify", file, "")];
     // For whole programs, that line is the last of these.
-    commands.extend((!test.is_empty() && !test.starts_with("rumormill ")).then(|| ("Keep as a test", test.into())));
+    commands.extend((!test.is_empty() && !test.starts_with("rumormill ")).then(|| (KEEP, test.into())));
     commands
 }
 
@@ -47,9 +50,10 @@ pub(super) fn of(failure: &Failure) -> Vec<Next> {
 }
 
 pub(crate) fn print(commands: &[Next]) {
-    let width = commands.iter().map(|(purpose, _)| purpose.len() + 1).max();
+    let width = commands.iter().filter(|(purpose, _)| *purpose != KEEP).map(|(purpose, _)| purpose.len() + 1).max();
     width.iter().for_each(|_| output::line(""));
     for (purpose, line) in commands {
-        output::line(&format!("{:1$} {line}", format!("{purpose}:"), width.unwrap_or(0)));
+        let space = if *purpose == KEEP { "\n" } else { " " };
+        output::line(&format!("{:1$}{space}{line}", format!("{purpose}:"), width.unwrap_or(0)));
     }
 }

@@ -1,6 +1,7 @@
 //! Says what a search has checked, what it has tried, and what not.
 
 use rumormill_check::RUNTIME_PROPERTIES;
+use rumormill_core::explanation::WIDTH;
 use rumormill_core::property::labels;
 use rumormill_run::Found;
 
@@ -16,11 +17,14 @@ const KINDS: [(&str, &[&str]); 6] = [
     ("disk faults", &["fail", "fill_disk", "flip_bit", "truncate", "roll_back_disk", "lose_tail", "corrupt_record"]),
 ];
 
-const WIDTH: usize = 120;
+/// Whether a property checks the simulator, and not the user's system.
+fn is_built_in(name: &str) -> bool {
+    RUNTIME_PROPERTIES.contains(&name) || name == "done_means_targets_met"
+}
 
 /// Returns the properties that had nothing to check. The simulator's own do not apply to every protocol.
 pub(super) fn unchecked(found: &Found) -> Vec<&'static str> {
-    found.summary.vacuous.iter().copied().filter(|name| !RUNTIME_PROPERTIES.contains(name)).collect()
+    found.summary.vacuous.iter().copied().filter(|name| !is_built_in(name)).collect()
 }
 
 /// Returns the faults and operations of the seeds that have passed, and the kinds of faults that none of them had.
@@ -47,7 +51,7 @@ fn tried_and_not(found: &Found) -> (Vec<String>, Vec<&'static str>) {
 /// Returns the lines below the verdict.
 pub(super) fn lines(found: &Found) -> Vec<String> {
     let summary = &found.summary;
-    let own = Vec::from_iter(found.checked.iter().filter(|name| !RUNTIME_PROPERTIES.contains(&name.as_str())).cloned());
+    let own = Vec::from_iter(found.checked.iter().filter(|name| !is_built_in(name)).cloned());
     let mut rows = vec![("Checked", labels(if own.is_empty() { &found.checked } else { &own }))];
     // The table and its basis say this of a Compose file.
     if found.table.is_none() && summary.seeds > 0 {

@@ -56,13 +56,15 @@ impl Share {
 #[doc(hidden)]
 #[must_use]
 pub fn fit(text: &str, width: usize, lines_max: usize) -> Vec<String> {
-    let letters = Vec::from_iter(text.trim_end().chars().map(|it| if it.is_control() { ' ' } else { it }));
-    let mut lines = wrap(&String::from_iter(&letters), width);
+    let text = String::from_iter(text.trim_end().chars().map(|it| if it.is_control() { ' ' } else { it }));
+    let mut lines = wrap(&text, width);
     if lines.len() > lines_max {
-        let tail = String::from_iter(&letters[letters.len() - width / 3..]);
+        // Wrapping a text backwards gives its last whole words.
+        let backwards = |text: &str| String::from_iter(text.chars().rev());
+        let tail = backwards(&wrap(&backwards(&text), width / 3)[0]);
         lines.truncate(lines_max);
         let last = &mut lines[lines_max - 1];
-        *last = format!("{} … {tail}", String::from_iter(last.chars().take(width - width / 3 - 3)));
+        *last = format!("{} … {tail}", wrap(last, width - tail.chars().count() - 3)[0]);
     }
     lines
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use rumormill_core::Outcome;
-use rumormill_core::explanation::{Explanation, Names, SCREEN_LINES};
+use rumormill_core::explanation::{Explanation, Names, SCREEN_LINES, WIDTH};
 use rumormill_core::property::label;
 use rumormill_sim::search::{Counterexample, Tally};
 use rumormill_trace::Violation;
@@ -81,14 +81,18 @@ pub fn screen(
     let (first, rest) = text.split_once('\n').unwrap_or((text, ""));
     let is_told =
         explanation.headline.contains(first.split(". Its ").next().unwrap_or(first).trim_end_matches([':', '.']));
-    let text = match violation.map(|it| format!("It violates {} at {:.3} s", label(&it.property), it.at_s)) {
+    let sentence = format!("FAILED: {}", explanation.headline);
+    let has_room = violation.is_none() || sentence.chars().count() + remark.chars().count() <= WIDTH;
+    let (remark, late_remark) = if has_room { (remark, "") } else { ("", remark) };
+    let violates = |it: &Violation| format!("It violates {} at {:.3} s{late_remark}", label(&it.property), it.at_s);
+    let text = match violation.map(violates) {
         Some(violates) if is_told => {
             format!("{violates}.{}\n{rest}", first.find(" Its ").map_or("", |at| &first[at..]))
         }
         Some(violates) => format!("{violates}: {text}"),
         None => if is_told { rest } else { text }.into(),
     };
-    explanation.screen(&format!("FAILED: {}{remark}", explanation.headline), &text, SCREEN_LINES - COMMAND_LINES)
+    explanation.screen(&(sentence + remark), &text, SCREEN_LINES - COMMAND_LINES)
 }
 
 /// Returns the host of the cause, or else of the violation, or else the first.

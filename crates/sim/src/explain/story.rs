@@ -14,6 +14,7 @@ use rumormill_core::time::nanos;
 
 use super::cause::Cause;
 use super::exchanges::{self, Exchange};
+use super::facts::Operation;
 use super::journal::{Input, Step};
 use super::losses::Loss;
 use super::narrate::{self, counted, seconds, shorten_to};
@@ -25,7 +26,7 @@ use crate::search::gravity::Gravity;
 
 // How many facts of each kind are told. The last line counts the others.
 const OPERATIONS_MAX: usize = 4;
-const EXCHANGES_MAX: usize = 8;
+const EXCHANGES_MAX: u8 = 8;
 const FAULTS_MAX: usize = 6;
 const FILES_MAX: usize = 4;
 const RENAMES_MAX: usize = 2;
@@ -162,7 +163,10 @@ impl<'a> Story<'a> {
             if let Some(details) = self.run.journal.details.get(&step.id).filter(|it| it.payload.is_some()) {
                 told.input = details.payload().into();
             }
-            return (step.peer, wording::step(&told, names));
+            let text = wording::step(&told, names);
+            // A machine's timer is its kernel's.
+            let woken = text.strip_prefix("timer fires;").filter(|_| self.explainer.subject.hides_idle_steps);
+            return (step.peer, woken.map(|effects| format!("wakes up;{effects}")).unwrap_or(text));
         };
         let settings = self.explainer.settings;
         let text = names.in_fault(&fault.describe(settings.peers));
@@ -187,13 +191,14 @@ impl<'a> Story<'a> {
     }
 
     fn clause(&self, step: &Step) -> String {
-        match self.words(step) {
-            (0, text) => shorten_to(&text, CAUSE_MAX),
-            (peer, text) if text.starts_with("timer ") => {
-                shorten_to(&format!("{}'s {text}", self.name(peer)), CAUSE_MAX)
-            }
-            (peer, text) => shorten_to(&format!("{} {text}", self.name(peer)), CAUSE_MAX),
-        }
+        let text = match self.words(step) {
+            (0, text) => text,
+            (peer, text) if text.starts_with("timer ") => format!("{}'s {text}", self.name(peer)),
+            (peer, text) => format!("{} {text}", self.name(peer)),
+        };
+        // Its own line has the results that do not fit.
+        let ends = text.match_indices("; ").map(|(end, _)| end).chain([text.len()]);
+        shorten_to(&text[..ends.take_while(|end| *end <= CAUSE_MAX).last().unwrap_or(text.len())], CAUSE_MAX)
     }
 
     fn losses(&self) -> impl Iterator<Item = &'a Loss> + use<'a> {
@@ -385,11 +390,8 @@ impl<'a> Story<'a> {
             let result = shorten_to(&wording::reply(&operation.text, &reply.text), QUOTE_MAX);
             let text = format!("{call}: {result} (called at {})", seconds(operation.invoked));
             self.add(reply.time, reply.peer, rank::ESSENTIAL, text);
-            let exchanges = exchanges::of(self.run, operation);
-            for exchange in
-                exchanges.iter().rev().take(EXCHANGES_MAX).filter(|_| self.explainer.subject.hides_idle_steps)
-            {
-                self.add_exchange(operation.id, exchange);
+            if self.explainer.subject.hides_idle_steps {
+                self.add_exchanges(operation);
             }
         }
     }
@@ -401,21 +403,30 @@ impl<'a> Story<'a> {
         (!readable.is_empty()).then(|| shorten_to(&readable.join(" "), QUOTE_MAX))
     }
 
-    fn add_exchange(&mut self, id: u64, Exchange { requests, answer }: &Exchange<'_>) {
+    /// A client may greet a server first. So the exchanges begin with the first that has the operation's argument.
+    fn add_exchanges(&mut self, operation: &Operation) {
+        let exchanges = exchanges::of(self.run, operation);
+        let call = wording::operation(&operation.text);
+        let argument = call.split_once(' ').map(|(_, argument)| argument);
+        let has_argument = |exchange: &Exchange<'_>| {
+            let request = self.quoted(&exchange.requests).unwrap_or_default();
+            request.split([' ', '`']).any(|word| Some(word) == argument)
+        };
+        let first = exchanges.iter().position(has_argument).unwrap_or(0);
+        for (age, exchange) in (0..EXCHANGES_MAX).zip(exchanges[first..].iter().rev()) {
+            self.add_exchange(operation.id, exchange, age == 0);
+        }
+    }
+
+    fn add_exchange(&mut self, id: u64, Exchange { requests, answer }: &Exchange<'_>, is_last: bool) {
         let Step { time, peer, .. } = *requests[0];
         self.involved.insert(peer);
         let answer = answer.and_then(|answer| self.quoted(&[answer])).map(|text| format!(", and answers {text}"));
-        match self.quoted(requests) {
-            Some(request) => {
-                self.add(time, peer, rank::DETAIL, format!("gets {request} for #{id}{}", answer.unwrap_or_default()))
-            }
-            None => self.add(
-                time,
-                peer,
-                rank::BACKGROUND,
-                format!("gets a request for #{id}{}", answer.unwrap_or_default()),
-            ),
-        }
+        let request = self.quoted(requests);
+        let (rank, part) = if is_last { (rank::DETAIL, "last exchange of") } else { (rank::BACKGROUND, "for") };
+        let rank = rank + u8::from(request.is_none());
+        let request = request.unwrap_or("a request".into());
+        self.add(time, peer, rank, format!("gets {request}{} ({part} #{id})", answer.unwrap_or_default()));
     }
 
     /// Returns the cited operation that was in progress when a lost change was made, and that was acknowledged.

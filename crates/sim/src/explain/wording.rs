@@ -13,7 +13,7 @@ use super::narrate::shorten_to;
 use crate::Report;
 
 /// How much of a message is quoted in a step, and how many changes and effects follow it.
-const INPUT_MAX: usize = 100;
+const INPUT_MAX: usize = 90;
 const RESULTS_MAX: usize = 4;
 
 /// Returns the sentence that announces a failure. `system` is the name of what has served the clients.
@@ -123,15 +123,19 @@ pub(super) fn step(step: &Step, names: &Names) -> String {
         }
     };
     // What a protocol publishes is meant for people, and its fields and its disk say the same again.
-    let views =
-        Vec::from_iter(step.changes.iter().filter_map(|it| Some(it.to_string().strip_prefix("view.")?.to_string())));
-    let is_of_disk = |effect: &&String| effect.starts_with("writes ") || effect.starts_with("deletes ");
-    let effects =
-        step.effects.iter().filter(|effect| views.is_empty() || !is_of_disk(effect) && !effect.starts_with("becomes "));
-    let effects =
-        Vec::from_iter(effects.map(|effect| effect.trim_start_matches("! ").trim_start_matches("note: ").to_string()));
-    let changes = if views.is_empty() { step.changes.iter().map(ToString::to_string).collect() } else { views };
-    for result in changes.iter().take(RESULTS_MAX).chain(effects.iter().take(RESULTS_MAX)) {
+    let has_views = step.changes.iter().any(|change| change.path.starts_with("view."));
+    let mut changes = Vec::from_iter(step.changes.iter().filter(|it| !has_views || it.path.starts_with("view.")));
+    changes.sort_by_key(|change| !is_removal(change));
+    let changes = changes.iter().map(|change| change.to_string().trim_start_matches("view.").to_string());
+    let is_told = |effect: &&String| match effect.split(' ').next() {
+        Some("writes" | "deletes" | "becomes") => !has_views,
+        // A message that matters is told when it arrives.
+        Some("sends" | "sets" | "cancels") => step.changes.is_empty(),
+        _ => true,
+    };
+    let effects = step.effects.iter().filter(is_told);
+    let effects = effects.map(|effect| effect.trim_start_matches("! ").trim_start_matches("note: ").to_string());
+    for result in changes.take(RESULTS_MAX).chain(effects.take(RESULTS_MAX)) {
         text += &format!("; {result}");
     }
     text

@@ -29,7 +29,7 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, end: Option<Instant>)
         witnessed.merge(part.witnessed);
         corpus.absorb(part.covered);
         part.causes.into_iter().for_each(|cause| cause.add_to(&mut causes));
-        part.examples.iter().for_each(|run| run.add_to(&mut examples));
+        part.examples.iter().for_each(|run| _ = run.add_to(&mut examples));
         failure = failure.or(part.failure);
         table = table.or(part.table);
     }

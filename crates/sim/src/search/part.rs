@@ -73,7 +73,8 @@ impl Cause {
     /// Returns a name that stays the same from one search to the next, such as `valid_history/lost`.
     #[must_use]
     pub fn name(&self) -> String {
-        let location = self.location.as_ref().map(|location| format!("/{location}")).unwrap_or_default();
+        let location = self.location.as_ref().map(|location| format!("/{}", location.trim_matches('"')));
+        let location = location.unwrap_or_default();
         format!("{}{location}", label(&self.cause))
     }
 
@@ -124,12 +125,12 @@ pub(crate) struct FailedRun {
 }
 
 impl FailedRun {
-    /// Adds it to a list, unless that has a run of the same cause.
-    pub(crate) fn add_to(&self, examples: &mut Vec<Self>) {
+    /// Adds it to a list, unless that has a run of the same cause. Returns whether it is new.
+    pub(crate) fn add_to(&self, examples: &mut Vec<Self>) -> bool {
         let name = Cause::name_of(&self.report);
-        if examples.iter().all(|example| Cause::name_of(&example.report) != name) {
-            examples.push(self.clone());
-        }
+        let is_new = examples.iter().all(|example| Cause::name_of(&example.report) != name);
+        examples.extend(is_new.then(|| self.clone()));
+        is_new
     }
 }
 

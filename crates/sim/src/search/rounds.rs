@@ -40,7 +40,9 @@ pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>) -> Part {
     let mut count = |failed: &Failed| {
         failed.cause().add_to(&mut causes);
         if let (Failed::Run(run), true) = (failed, search.tries_all_seeds) {
-            run.add_to(&mut examples);
+            if run.add_to(&mut examples) {
+                (search.progress)(Progress::Found { settings: &run.settings, report: &run.report });
+            }
             has_failed.store(true, Ordering::Relaxed);
         }
     };

@@ -1,15 +1,12 @@
 //! The first steps for long runs of hosts, which allow only some dozen tries. Delta debugging would spend those on
 //! halves and quarters, each of which has something that the failure needs.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rumormill_core::plan::{Fault, Plan, Timed};
+use rumormill_core::plan::Plan;
 
-use super::{Shrinker, is_command};
-use crate::calls;
-use crate::recoveries::is_recovery;
-use crate::search::gravity::Gravity;
+use super::Shrinker;
+use super::entries::{is_command, is_removable};
 use crate::search::liveness::without_faults;
 
 /// Delta debugging alone is enough for a plan with at most this many faults and calls.
@@ -20,28 +17,6 @@ const CUT_PRECISION: usize = 24;
 
 /// After a cut, the faults that are in effect last this much longer.
 const AFTERMATH: Duration = Duration::from_millis(200);
-
-fn is_removable(timed: &Timed) -> bool {
-    !timed.fault.is_scaffolding() && !is_command(&timed.fault) && !is_recovery(&timed.fault)
-}
-
-fn is_jitter(timed: &Timed) -> bool {
-    Gravity::of(&timed.fault) == Gravity::Jitter
-}
-
-/// Whether an entry is of a kind that a run has hundreds of.
-fn is_background(timed: &Timed) -> bool {
-    is_jitter(timed) || is_removable(timed) && matches!(timed.fault, Fault::Request { .. })
-}
-
-/// Returns the name of a fault, the action of a strike, or the kind of a call.
-fn class_of(fault: &Fault) -> String {
-    match fault {
-        Fault::Request { text, .. } => calls::kind_of(calls::operation_of(text)),
-        Fault::Strike { strike, .. } => strike.name().into(),
-        _ => fault.name().into(),
-    }
-}
 
 /// Removes the faults and calls after a time. If `may_hurry`, the rest follows sooner, with the same time to settle.
 fn cut_after(plan: &mut Plan, time: Duration, may_hurry: bool) {
@@ -55,12 +30,12 @@ fn cut_after(plan: &mut Plan, time: Duration, may_hurry: bool) {
 }
 
 impl Shrinker<'_> {
-    fn times_of(&self, is_chosen: fn(&Timed) -> bool) -> Vec<Duration> {
-        self.best.plan.faults.iter().filter(|timed| is_chosen(timed)).map(|timed| timed.at).collect()
+    fn removable_times(&self) -> Vec<Duration> {
+        self.best.plan.faults.iter().filter(|timed| is_removable(timed)).map(|timed| timed.at).collect()
     }
 
     pub(super) fn shrink_coarsely(&mut self) {
-        if self.times_of(is_removable).len() <= SHORT_PLAN {
+        if self.removable_times().len() <= SHORT_PLAN {
             return;
         }
         // A run without faults after each success would take half of the tries. For safety, one at the end will do.
@@ -80,58 +55,25 @@ impl Shrinker<'_> {
     }
 
     fn cut(&mut self) {
-        _ = self.attempt(without_faults(&self.best)) || self.remove(is_jitter);
-        // All that precedes a cut repeats exactly, so these steps work for the most fragile race.
-        let may_hurry = !self.is_liveness && !self.best.plan.faults.iter().any(|timed| is_command(&timed.fault));
-        let latest_first = self.times_of(is_removable).into_iter().rev().collect();
-        self.bisect(latest_first, |plan, time| cut_after(plan, time, may_hurry));
-        self.remove_unapplied();
-        _ = self.attempt(without_faults(&self.best)) || self.remove(is_jitter);
-        // The crash that shows a loss can come long after the last call that matters.
-        if self.times_of(is_background) != self.times_of(is_removable) {
-            let latest_first = self.times_of(is_background).into_iter().rev().collect();
-            self.bisect(latest_first, |plan, time| {
-                plan.faults.retain(|timed| timed.at <= time || !is_background(timed))
-            });
-        }
-        self.bisect(self.times_of(is_removable), |plan, time| {
-            plan.faults.retain(|timed| timed.at >= time || !is_removable(timed))
-        });
-        self.remove_unapplied();
-        self.remove_classes();
-        self.remove_unapplied();
-    }
-
-    fn remove(&mut self, is_chosen: impl Fn(&Timed) -> bool) -> bool {
-        self.attempt_plan(|plan| plan.faults.retain(|timed| !is_chosen(timed)))
-    }
-
-    /// Removes what was due after the violation, and the strikes at sites that no host comes to any more.
-    fn remove_unapplied(&mut self) {
+        self.attempt(without_faults(&self.best));
+        self.cut_end();
+        // What was due after the violation can go, and the strikes at sites that no host comes to any more.
         let unapplied = std::mem::take(&mut self.unapplied);
-        self.remove(|timed| is_removable(timed) && unapplied.contains(timed));
+        self.attempt_plan(|plan| plan.faults.retain(|timed| !is_removable(timed) || !unapplied.contains(timed)));
+        self.remove_unlikely(false);
     }
 
-    /// Cuts the plan at the last of the times at which that keeps the failure. The first changes nothing.
-    fn bisect(&mut self, times: Vec<Duration>, cut: impl Fn(&mut Plan, Duration)) {
+    /// Ends the plan as early as keeps the failure. All that precedes a cut repeats exactly, so this works for the
+    /// most fragile race.
+    fn cut_end(&mut self) {
+        let may_hurry = !self.is_liveness && !self.best.plan.faults.iter().any(|timed| is_command(&timed.fault));
+        let latest_first = Vec::from_iter(self.removable_times().into_iter().rev());
         let mut kept = 0;
-        let mut lost = times.len();
-        while lost - kept > (times.len() / CUT_PRECISION).max(1) {
+        let mut lost = latest_first.len();
+        while lost - kept > (latest_first.len() / CUT_PRECISION).max(1) {
             let middle = kept.midpoint(lost);
-            if self.attempt_plan(|plan| cut(plan, times[middle])) { kept = middle } else { lost = middle }
-        }
-    }
-
-    /// Removes all faults of one kind, or all calls of one kind, the most frequent first.
-    fn remove_classes(&mut self) {
-        let mut counts = BTreeMap::<String, usize>::new();
-        for timed in self.best.plan.faults.iter().filter(|timed| is_removable(timed)) {
-            *counts.entry(class_of(&timed.fault)).or_default() += 1;
-        }
-        let mut classes = Vec::from_iter(counts.into_iter().filter(|(_, count)| *count > 2));
-        classes.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-        for (class, _) in classes {
-            self.remove(|timed| is_removable(timed) && class_of(&timed.fault) == class);
+            let is_kept = self.attempt_plan(|plan| cut_after(plan, latest_first[middle], may_hurry));
+            if is_kept { kept = middle } else { lost = middle }
         }
     }
 }

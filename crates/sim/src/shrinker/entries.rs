@@ -9,6 +9,11 @@ use super::{MILLISECOND, NAMED_MAX};
 use crate::Settings;
 use crate::recoveries::{is_input, is_recovery};
 
+/// Whether an entry is a fault or a call. Its recovery goes with it.
+pub(super) fn is_removable(timed: &Timed) -> bool {
+    !timed.fault.is_scaffolding() && !is_command(&timed.fault) && !crate::recoveries::is_recovery(&timed.fault)
+}
+
 /// Returns the time from which a plan waits for its hosts, if it does.
 pub(super) fn ready_at(plan: &Plan) -> Option<Duration> {
     plan.faults.iter().find(|timed| matches!(timed.fault, Fault::AwaitReady { .. })).map(|timed| timed.at)

@@ -10,13 +10,6 @@ use crate::Settings;
 use crate::director::Director;
 use crate::engine::Control;
 use crate::neighbours::Neighbours;
-use crate::recoveries::remove_redundant_recoveries;
-
-/// A plan with this few faults and calls is easy to read as it is.
-pub(super) const FEW_ENTRIES: usize = 5;
-
-/// After so many neighbours in a row have passed, the failure counts as too fragile for them.
-const PASSES_MAX: u32 = 48;
 
 /// Returns the time of the first entry in which two plans differ.
 pub(super) fn first_difference(one: &Plan, other: &Plan) -> Duration {
@@ -25,39 +18,18 @@ pub(super) fn first_difference(one: &Plan, other: &Plan) -> Duration {
 }
 
 impl Shrinker<'_> {
-    /// Like `attempt_plan`, for a change that only removes entries.
-    pub(super) fn attempt_removal(&mut self, remove: impl FnOnce(&mut Plan)) -> bool {
-        let mut candidate = self.best.clone();
-        remove(&mut candidate.plan);
-        let is_valid = remove_redundant_recoveries(&mut candidate).is_subset(&self.active) && candidate != self.best;
-        is_valid && (self.attempt(candidate.clone()) || self.attempt_neighbours(&candidate))
-    }
-
-    fn attempt_neighbours(&mut self, candidate: &Settings) -> bool {
-        // A liveness failure keeps the times of its operations and recoveries.
-        if self.neighbours == 0 || self.is_liveness || self.passing_neighbours >= PASSES_MAX {
-            return false;
-        }
+    /// Runs one neighbour of a candidate that lacks some of the best run's entries, and accepts it if it fails.
+    pub(super) fn attempt_neighbour(&mut self, candidate: &Settings) -> bool {
         let moment = first_difference(&self.best.plan, &candidate.plan);
         let Some(neighbours) = self.neighbours_of_best(moment).map(|all| all.without_some(candidate)) else {
             return false;
         };
-        for _ in 0..self.neighbours {
-            // Odd numbers follow the ties exactly.
-            let number = 2 * self.tries + 1;
-            let (subject, purpose) = (&self.search.subject, self.purpose);
-            let Some(run) = self.drive(moment, self.horizon(), || neighbours.start(subject, number, purpose)) else {
-                break;
-            };
-            let failing = self.fails(&run.report()).then(|| neighbours.settings_of(&run));
-            drop(run);
-            if failing.is_some_and(|settings| self.attempt(settings)) {
-                self.passing_neighbours = 0;
-                return true;
-            }
-            self.passing_neighbours += 1;
-        }
-        false
+        // Odd numbers follow the ties exactly.
+        let number = 2 * self.tries + 1;
+        let (subject, purpose) = (&self.search.subject, self.purpose);
+        let run = self.drive(moment, self.horizon(), || neighbours.start(subject, number, purpose));
+        let failing = run.filter(|run| self.fails(&run.report())).map(|run| neighbours.settings_of(&run));
+        failing.is_some_and(|settings| self.attempt(settings))
     }
 
     fn neighbours_of_best(&mut self, moment: Duration) -> Option<Neighbours> {

@@ -9,6 +9,7 @@
 //! | `/_rumormill/opt/NAME/_/_/bin` | the folder of that program, below the two above it |
 //! | `/_rumormill/var/VARIABLE/_/_/_folder` | a folder that a variable such as `PYTHONPATH` names |
 //! | `/_rumormill/run/PATH` | a link to the path under which the program at `PATH` is started |
+//! | `/_rumormill/lib` and the like | what lies beside the folders of the user's `PATH`, so that `../lib` still works |
 
 use std::ffi::OsStr;
 use std::os::unix::fs::PermissionsExt;
@@ -158,6 +159,14 @@ impl Places {
         (folder == Path::new(LINKS) || is_on_path()).then(|| self.unusual_program(name))?
     }
 
+    /// A script may look for a library from where it has found a program, as in `$(dirname $(which db))/../lib`.
+    fn beside_programs(&self, path: &Path) -> Option<Located> {
+        let rest = path.strip_prefix(TOP).ok().filter(|_| !path.starts_with(VARIABLES))?;
+        let is_standard = |folder: &PathBuf| std::env::split_paths(STANDARD_PATH).any(|standard| standard == *folder);
+        let prefixes = self.path.iter().filter(|folder| !is_standard(folder)).filter_map(|folder| folder.parent());
+        prefixes.map(|prefix| prefix.join(rest)).find(|real| real.symlink_metadata().is_ok()).map(Located::Real)
+    }
+
     /// Returns what a path leads to, if it is one of the fixed ones.
     pub fn locate(&self, path: &Path) -> Option<Located> {
         if !path.starts_with("/_") && !path.starts_with(TOP) {
@@ -173,7 +182,7 @@ impl Places {
         } else if let Ok(rest) = path.strip_prefix(PROGRAMS) {
             rest.iter().next().and_then(|name| self.alias_of(name)?.locate(path))
         } else {
-            self.aliases.iter().find_map(|alias| alias.locate(path))
+            self.aliases.iter().find_map(|alias| alias.locate(path)).or_else(|| self.beside_programs(path))
         };
         // The folders above an alias can reach the real root.
         let is_of_kernel = |real: &Path| real.starts_with("/proc") || real.starts_with("/sys");

@@ -15,11 +15,16 @@ pub(super) fn of(data: &[u8], is_text: bool) -> Option<String> {
     Some(format!("`{shown}{}`", if shown.len() < words.len() { "…" } else { "" }))
 }
 
-/// Reads an array of Redis's serialization protocol (RESP), and leaves out its lengths.
+/// Reads a message of Redis's serialization protocol (RESP), and leaves out its lengths.
 fn of_redis(text: &str) -> Option<String> {
-    let is_length = |line: &&str| line.strip_prefix(['*', '$']).is_some_and(|digits| digits.parse::<u32>().is_ok());
-    let mut lines = text.strip_suffix("\r\n").filter(|text| text.starts_with('*'))?.split("\r\n").peekable();
-    lines.next_if(is_length)?;
+    let line = text.strip_suffix("\r\n").filter(|line| !line.contains(char::is_control));
+    if let Some(reply) = line.filter(|line| line.starts_with(['+', '-', ':'])) {
+        return Some(reply.into());
+    }
+    let is_length =
+        |line: &&str| line.strip_prefix(['*', '~', '%', '$']).is_some_and(|digits| digits.parse::<u32>().is_ok());
+    let mut lines = text.strip_suffix("\r\n")?.split("\r\n").peekable();
+    lines.peek().filter(|first| is_length(first))?;
     let mut words = Vec::new();
     while let Some(line) = lines.next() {
         // A bulk string may itself look like a length.
