@@ -83,7 +83,8 @@ def effort(outcome: Outcome) -> list[str]:
 
 def shrinking(failure: Failure) -> str:
     it = failure.shrunk
-    remarks = [f"{it['was']['faults']} → {it['now']['faults']} in {failure.shrinking_cpu:.0f} s"]
+    left = f"{it['tally']['faults']} + {it['tally']['operations']}"
+    remarks = [f"{it['was']['faults']} → {left} in {failure.shrinking_cpu:.0f} s"]
     if not it["minimal"]:
         remarks.append("stopped early")
     if not failure.is_explained:

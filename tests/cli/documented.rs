@@ -110,7 +110,7 @@ mod bug_searches {
             let folder = folder();
             let output = run(folder.path(), words.iter().map(|word| resolved(word)));
             let is_saved = fs::read_dir(folder.path().join("failures")).is_ok_and(|files| files.count() > 0);
-            let is_found = output.code == Some(1) && output.out.contains("violated") && is_saved;
+            let is_found = output.code == Some(1) && output.out.contains("FAILED: ") && is_saved;
             assert!(is_found, "{}\n{output:#?}", words.join(" "));
         }
     }

@@ -9,7 +9,7 @@ use crate::support::{folder, run};
 fn holds(name: &str, seeds: u32) {
     let seeds = format!("1..{}", if is_full() { 100 * seeds } else { seeds });
     let output = run(folder().path(), ["explore", name, "--seeds", &seeds]).expect(0);
-    assert!(output.out.contains("checked: ") && !output.out.contains("never reached"), "{}", output.out);
+    assert!(output.out.contains("Checked: ") && !output.out.contains("Never reached"), "{}", output.out);
 }
 
 /// Checks that a search finds the injected bug as a violation of `property`.

@@ -26,7 +26,7 @@ fn summary_lists_checked_properties() {
 fn passing_a_single_seed_prints_a_hint_about_seed_ranges() {
     let explore = |seeds| run(folder().path(), ["explore", "flood", "--seeds", seeds]).expect(0);
     let output = explore("100").expect_stderr(&["runs only seed 100", "--seeds 1..100"]);
-    assert!(output.out.starts_with("1 seed completed"), "{output:#?}");
+    assert!(output.out.starts_with("No failure in 1 run"), "{output:#?}");
     assert_eq!(explore("100..100").err, "");
     let sweep = run(folder().path(), ["run", "flood", "--sweep", "peers=2,3", "--seeds", "5"]);
     sweep.expect(0).expect_stderr(&["--seeds 1..5"]);

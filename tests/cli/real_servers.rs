@@ -29,7 +29,7 @@ fn assert_needs_its_syncs(example: &str, program: &str, seeds: u64, unsynced: &s
     let path = path_with(program);
     let experiment = root().join(format!("examples/servers/{example}.star"));
     let search = command(&path, &experiment, &format!("explore --no-guidance --seeds=1..{}", scaled(seeds, 50)));
-    search.expect(0).expect_stdout(&["checked: no_error, valid_history", "recovers"]);
+    search.expect(0).expect_stdout(&["No failure in ", " no_error, valid_history", "recovers"]);
     let mut runs =
         (1..=20).map(|seed| command(&path, &experiment, &format!("run --no-record --json --seed={seed} {unsynced}")));
     assert!(runs.any(|run| run.code == Some(1) && violation(&run.json()).starts_with("lost")));

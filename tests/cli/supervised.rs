@@ -287,7 +287,7 @@ fn redis_loses_an_acknowledged_write_in_a_power_cut_unless_it_always_syncs() {
         assert!(told.contains("of start-up") && !told.contains("peer 1"), "{told}");
     }
     let always = format!("explore --no-guidance --appendfsync=always --seeds=1..{}", scaled(8, 200));
-    command(always).expect(0).expect_stdout(&["checked: no_error, valid_history"]);
+    command(always).expect(0).expect_stdout(&["No failure in ", " no_error, valid_history"]);
 }
 
 #[test]

@@ -91,3 +91,20 @@ fn a_recorded_run_of_a_compose_file_opens() {
 fn a_recorded_run_with_strikes_opens() {
     assert_run_opens(fixture::unpack("strikes.tar.gz").path(), "valid_history");
 }
+
+#[test]
+fn a_failure_keeps_its_neighbours_and_a_report_its_findings() {
+    let directory = fixture::unpack("fixes.tar.gz");
+    assert_still_fails(directory.path(), "raft-seed-5", "leader_lacks_committed", "--bug=none");
+    run(directory.path(), ["verify", "failures", "--bug=none"]).expect(0).expect_stdout(&["fixed, with 99"]);
+    let search = ["explore", "raft", "--seeds=1..2", "--no-guidance", "--previous=findings.html"];
+    run(directory.path(), search).expect_stdout(&["Gone since the last report: leader_lacks_committed"]);
+}
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn a_pack_still_fails() {
+    let project = crate::support::project::Project::empty();
+    fixture::unpack_into("fixes.tar.gz", project.path());
+    project.run("run failure.pack --no-record").expect(1).expect_stdout(&["a exited with the code 7"]);
+}

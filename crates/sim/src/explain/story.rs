@@ -197,8 +197,9 @@ impl<'a> Story<'a> {
             (peer, text) => format!("{} {text}", self.name(peer)),
         };
         // Its own line has the results that do not fit.
-        let ends = text.match_indices("; ").map(|(end, _)| end).chain([text.len()]);
-        shorten_to(&text[..ends.take_while(|end| *end <= CAUSE_MAX).last().unwrap_or(text.len())], CAUSE_MAX)
+        let ends =
+            text.match_indices("; ").chain(text.match_indices(" (from ")).map(|(end, _)| end).chain([text.len()]);
+        shorten_to(&text[..ends.filter(|end| *end <= CAUSE_MAX).max().unwrap_or(text.len())], CAUSE_MAX)
     }
 
     fn losses(&self) -> impl Iterator<Item = &'a Loss> + use<'a> {

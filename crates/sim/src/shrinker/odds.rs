@@ -172,18 +172,6 @@ impl Shrinker<'_> {
             record.expected += all_needless(&suspects, &removed);
             record.successes += f64::from(is_kept);
             let repeats = record.repeats().clamp(REPEATS_MIN, REPEATS_OF_HOSTS);
-            if std::env::var_os("SHRINK_TRACE").is_some() {
-                eprintln!(
-                    "TRACE try {} cost {}/{} n {} removed {} exact {is_exact} kept {is_kept} {} events {}",
-                    self.tries,
-                    self.events,
-                    self.budget,
-                    suspects.len(),
-                    removed.len(),
-                    crate::search::Tally::of(&self.best.plan),
-                    self.report.events
-                );
-            }
             if is_kept {
                 let stayed = suspects.into_iter().enumerate().filter(|(place, _)| !removed.contains(place));
                 suspects = self.carry_over(&Vec::from_iter(stayed.map(|(_, suspect)| suspect)));
