@@ -134,7 +134,7 @@ assert await reader.read() == sent
 def test_a_store_that_syncs_passes_and_a_missing_fsync_is_explained_and_saved(experiment):
     store = STORE.replace('os.open("/"', 'os.open("."')
     assert "linearizable" in explore(experiment(store, CRASHES), range(1, 4))["checked"]
-    with pytest.raises(AssertionError, match=r"(?s)linearizable was violated.*the power cut.*write") as failure:
+    with pytest.raises(AssertionError, match=r"(?s)linearizable was violated.*writes .*power") as failure:
         explore(experiment(store.replace("os.fsync(file)", "#"), CRASHES))
     saved = re.search(r'run\("(.*)"\)', str(failure.value))[1]
     assert "isolate = True" in Path(saved).read_text()

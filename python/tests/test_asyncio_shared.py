@@ -130,7 +130,7 @@ def test_a_store_that_syncs_survives_power_cuts(experiment):
 
 @pytest.mark.parametrize(("omitted", "lost"), [("os.fsync(file)", "write"), ("os.fsync(os.open", "rename")])
 def test_a_missing_fsync_is_found_shrunk_and_explained(experiment, omitted, lost):
-    with pytest.raises(AssertionError, match=f"(?s)linearizable was violated.*the power cut.*{lost}"):
+    with pytest.raises(AssertionError, match=f"(?s)linearizable was violated.*{lost}s .*power"):
         explore(experiment(STORE.replace(omitted, "#"), CRASHES))
 
 

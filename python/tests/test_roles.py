@@ -128,7 +128,8 @@ def write(source, faults="[]"):
     return "e.star"
 
 
-def test_a_coordinator_must_wait_for_all_storage_nodes():
+def test_a_coordinator_must_wait_for_all_storage_nodes(monkeypatch):
+    monkeypatch.setenv("RUMORMILL_STEPS", "1")
     assert {"veto", "decided", "obeyed"} <= set(explore(write(COMMIT), range(1, 11))["checked"])
     with pytest.raises(AssertionError, match="veto was violated") as failure:
         explore("e.star", quorum=2)
@@ -141,10 +142,11 @@ def test_a_role_without_on_request_ignores_requests():
     run(write(COMMIT, "[at('1ms', request([1, 2], 'abort'))]"), quorum=1, seed=1)
 
 
-def test_equivocation_breaks_a_broadcast_unless_echo_quorums_share_an_honest_peer():
+def test_equivocation_breaks_a_broadcast_unless_echo_quorums_share_an_honest_peer(monkeypatch):
+    monkeypatch.setenv("RUMORMILL_STEPS", "1")
     seeds = range(1, 21)
     for quorum in 0, 2:
-        with pytest.raises(AssertionError, match=r"(?s)consistency was violated: (?!the liar).*Liar"):
+        with pytest.raises(AssertionError, match=r"(?s)^FAILED: (?![^\n]*the liar).*consistency was violated.*Liar"):
             explore(write(BROADCAST), seeds, quorum=quorum)
     found = explore("e.star", seeds, quorum=3)
     assert found["held"] == len(seeds)

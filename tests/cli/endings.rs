@@ -157,10 +157,10 @@ fn a_saved_failure_keeps_its_path_and_says_what_differs_once_it_passes() {
     command("explore t.star --seed=1", &path, &[]).expect(1);
     let again = "run failures/t-seed-1.star --no-record --json";
     let digest = command(again, &path, &[]).expect(1).json()["digest"].take();
-    let longer = command(again, &format!("{path}:/nowhere"), &[]).expect(1).expect_stderr(&["the saved one is used"]);
-    assert_eq!(longer.json()["digest"], digest);
+    let longer = command(again, &format!("{path}:/nowhere"), &[]).expect(1);
+    assert_eq!((&longer.json()["digest"], &*longer.err), (&digest, ""));
 
-    let texts = ["no longer fails", "the variable PYTHONPATH was not set"];
+    let texts = ["may be mere timing", "the variable PYTHONPATH was not set"];
     command(again, &path, &[("PYTHONPATH", "lib")]).expect(0).expect_stderr(&texts);
     fs::write(folder.path().join("service"), "#!/bin/sh\n").unwrap();
     let unchecked = format!("{again} --check none");

@@ -85,7 +85,9 @@ fn successes_before_the_first_restart_are_no_pass() {
     let body = format!("workload = 'register'\nvalue = None\n{start}\n{serve}");
     let faults = "at('0s', clients(2, '2s')), at('500ms', kill(1)), at('600ms', restart(1))";
     let counted = "runs with successes after their last fault: 0 of 3";
-    explore(&body, &format!("faults = [{faults}]"), &[]).expect(3).expect_stdout(&[counted, "Add final_reads()"]);
+    explore(&body, &format!("faults = [{faults}]"), &["--verbose"])
+        .expect(3)
+        .expect_stdout(&[counted, "Add final_reads()"]);
     let faults = format!("faults = [{faults}, at('0s', final_reads())]");
     explore(&body, &faults, &[]).expect(1).expect_stdout(&["the service never recovered"]);
     explore(&body, &format!("{faults}, allow = ['no-recovery']"), &[]).expect(0).expect_stdout(&[counted]);
@@ -100,7 +102,7 @@ fn a_slow_recovery_passes_within_the_time_allowed() {
     cx.complete(call, self.value)";
     let body = format!("workload = 'register'\n{start}\n{serve}");
     let faults = "at('0s', clients(2, '400ms')), at('1s', crash(1)), at('2s', restart(1))";
-    let within = |time| explore(&body, &format!("faults = [{faults}, at('0s', final_reads({time}))]"), &[]);
+    let within = |time| explore(&body, &format!("faults = [{faults}, at('0s', final_reads({time}))]"), &["--verbose"]);
     within("").expect(0).expect_stdout(&["after their last fault: 3 of 3"]);
     within("within = '10s'").expect(1);
 }
@@ -148,7 +150,7 @@ fn inconclusive_results_are_reported_by_sharded_searches_and_by_the_lab() {
     for shard in ["1/2", "2/2"] {
         run(folder.path(), ["explore", "e", "--seeds", "1..4", "--shard", shard]).expect(0);
     }
-    let merged = run(folder.path(), ["merge", "e-1-of-2.shard", "e-2-of-2.shard"]).expect(3);
+    let merged = run(folder.path(), ["merge", "e-1-of-2.shard", "e-2-of-2.shard", "--verbose"]).expect(3);
     merged.expect_stdout(&["12 on_start", "inconclusive: no operation completed"]);
     let lab = Lab::start(folder.path(), &[]);
     let job = lab.post("/api/explore", &json!({"experiment": "e", "seeds": [1, 2]})).json()["job"].take();
@@ -208,7 +210,7 @@ fn time_limit_error_names_unfinished_peers() {
     let folder = folder();
     let stop = "stop = targets_met(within = '1s')";
     write(folder.path(), "pass", stop);
-    run(folder.path(), ["explore", "e"]).expect(1).expect_stdout(&["time-limit", "no peer called done", "time_limit("]);
+    run(folder.path(), ["explore", "e"]).expect(1).expect_stdout(&["time limit", "no peer called done", "time_limit("]);
     write(folder.path(), "def on_start(self, cx):\n    if cx.me != 2: cx.done()", stop);
     run(folder.path(), ["run", "e"]).expect(1).expect_stderr(&["peer 2 did not call done"]);
     // A real peer may not have started before the time limit, so the message may name other peers.

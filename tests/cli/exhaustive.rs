@@ -48,7 +48,7 @@ fn a_python_protocol_is_proved_and_its_bug_is_saved_as_an_ordinary_failure() {
     assert!(orbits < all && all <= 2 * orbits, "{orbits} of {all}");
 
     let words =
-        ["one_owner is violated", "timeouts=2,crashes=1,duplicates=0,operations=0 has 8 steps", "peer 1 restarts"];
+        ["one_owner is violated", "timeouts=2,crashes=1,duplicates=0,operations=0 has 8 steps", "peer 1  restarts"];
     lock(folder.path(), "--step 2 --budgets timeouts=2,crashes=1").expect(1).expect_stdout(&words);
     let again = run(folder.path(), ["run", "failures/e-seed-1.star", "--json"]).expect(1).json();
     assert_eq!(again["violations"][0]["property"], "one_owner");

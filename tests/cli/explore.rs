@@ -59,8 +59,9 @@ fn an_injected_bug_is_found_shrunk_and_replayed() {
     let all = format!("{}\n{}", output.out, output.err);
     let command = all.lines().find(|line| line.contains("rumormill run")).unwrap_or_else(|| panic!("{all}"));
     let words: Vec<&str> = command.split_whitespace().skip_while(|word| !word.ends_with("rumormill")).skip(1).collect();
+    let words = words.strip_suffix(&["--watch"]).unwrap();
     assert!(words.iter().any(|word| word.contains(".star")) && !words.contains(&"--seed"), "{command}");
-    let replay = run(folder.path(), [&words[..], &["--no-record", "--json"]].concat()).expect(1).json();
+    let replay = run(folder.path(), [words, &["--no-record", "--json"]].concat()).expect(1).json();
     assert_ne!(replay["outcome"], "completed");
 }
 

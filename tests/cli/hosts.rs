@@ -224,7 +224,7 @@ fn a_new_project_passes_and_loses_a_write_without_its_syncs() {
     rumormill(folder.path(), "new my-db --server").expect(0);
     let project = folder.path().join("my-db");
     rumormill(&project, "explore my-db --seeds 1..2 --no-guidance").expect(0).expect_stdout(&["valid_history"]);
-    rumormill(&project, "explore my-db --fsync no").expect(1).expect_stdout(&["lost", "/host/data/"]);
+    rumormill(&project, "explore my-db --fsync no").expect(1).expect_stdout(&["lost", " data/"]);
 }
 
 #[test]

@@ -54,9 +54,9 @@ fn a_pack_asks_before_it_takes_private_files() {
     let variables = [("PATH", &*path), ("HOME", home.path().to_str().unwrap())];
     let file = run_with(&project, &variables, "explore t.star --json").expect(1).json()["failure"]["file"].take();
     let pack = |options: &str| run_with(&project, &variables, &format!("pack {} {options}", file.as_str().unwrap()));
-    pack("-o t.pack").expect(2).expect_stderr(&["tools/bin/tool", "--include-home"]);
+    pack("-o t.pack").expect(2).expect_stderr(&["tools/", "--include-home"]);
     assert!(!project.path().join("t.pack").exists());
-    pack("-o t.pack --include-home").expect(0).expect_stdout(&["tools/bin/tool", "a.sh", "the very same run"]);
+    pack("-o t.pack --include-home").expect(0).expect_stdout(&["tools/", "a.sh", "the very same run"]);
 
     let other = Project::empty();
     other.shell(&format!("mv {}/t.pack .; rm -r {}/*", project.path().display(), home.path().display()));

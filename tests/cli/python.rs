@@ -74,7 +74,7 @@ fn abd_write_back_bug_yields_replayable_counterexample() {
 #[test]
 fn exception_is_reported_with_traceback_and_seed() {
     let words = [
-        "seed 1: ",
+        "FAILED: peer 1 raised KeyError: 'pong' (seed 1;",
         "no_panic",
         "p.py\", line 7, in on_message",
         "KeyError: 'pong'",
@@ -90,12 +90,12 @@ fn exception_is_reported_with_traceback_and_seed() {
 #[test]
 fn hanging_or_exiting_handler_fails_the_search() {
     explore("while True: pass").expect(1).expect_stdout(&[
-        "seed 1: ",
+        "(seed 1;",
         "did not reply in time",
         "line 7, in on_message",
     ]);
     explore("sys.stderr.write('last words'); os._exit(9)").expect(1).expect_stdout(&[
-        "seed 1: ",
+        "(seed 1;",
         "exit status: 9",
         "last words",
     ]);
@@ -181,15 +181,15 @@ fn traceback_is_printed_once_with_its_lines() {
     let output = explore("assert message == 'pong'").expect(1);
     assert_eq!(output.out.matches("Traceback").count(), 1, "{}", output.out);
     output.expect_stdout(&[
-        " (at peer 1):\nTraceback (most recent call last):\n  File",
-        "\nAssertionError: `message == 'pong'` is false at p.py:7, where message = \"ping\"\n",
+        ": Traceback (most recent call last):\n  File",
+        "\n  AssertionError: `message == 'pong'` is false at p.py:7, where message = \"ping\"\n",
     ]);
 }
 
 #[test]
 fn explanation_shows_python_values() {
     let values = "self.v = {(10, None), (9, True)}; self.call = Call(1, 'read'); raise ValueError";
-    explore(values).expect(1).expect_stdout(&["[(9, True), (10, None)]", "Call{id: 1, f: \"read\", value: None}"]);
+    explore(values).expect(1).expect_stdout(&["[(9, True), (10, None)]", "call = Call{id: 1, f:"]);
 }
 
 #[test]
@@ -197,7 +197,7 @@ fn seed_flag_selects_one_seed_unless_a_parameter_shadows_it() {
     let folder = folder();
     write(folder.path(), "def on_start(self, cx): raise ValueError(cx.config.get('seed'))", "");
     let explore = || run(folder.path(), ["explore", "e", "--seed", "5"]).expect(1);
-    explore().expect_stdout(&["seed 5: ", "ValueError: None"]);
+    explore().expect_stdout(&["(seed 5;", "ValueError: None"]);
     let file = folder.path().join("experiments/e.star");
     fs::write(&file, fs::read_to_string(&file).unwrap().replace("'step'", "'seed'")).unwrap();
     explore().expect_stdout(&["seed 1: ", "ValueError: 5"]);
@@ -343,6 +343,6 @@ fn the_next_steps_of_a_new_project_find_a_bug_and_then_pass() {
     let steps: Vec<_> = printed.lines().filter_map(|line| shlex::split(line.strip_prefix("    ")?)).collect();
     let [cd, with_bug, with_fix] = &steps[..] else { panic!("{printed}") };
     let project = folder.path().join(&cd[1]);
-    run(&project, &with_bug[1..]).expect(1).expect_stdout(&["everyone_hears", "2 peers"]);
+    run(&project, &with_bug[1..]).expect(1).expect_stdout(&["everyone_hears", "peer 2 crashes"]);
     run(&project, &with_fix[1..]).expect(0).expect_stdout(&["everyone_hears"]);
 }

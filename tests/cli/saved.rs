@@ -41,7 +41,9 @@ fn protocol_is_inferred_for_an_old_format_counterexample() {
     let folder = folder();
     write_old(folder.path(), |_| {});
     for line in ["run old.json", "run old.json --no-record", "replay old.json"] {
-        run(folder.path(), line.split(' ')).expect(1).expect_stdout(&["it has 1 of 2 messages", "Final states"]);
+        run(folder.path(), line.split(' '))
+            .expect(1)
+            .expect_stdout(&["it has 1 of 2 messages", "Cause: at 0.001 s, drop the next"]);
     }
     let replayed = run(folder.path(), ["replay", "latest", "--events"]).expect(0);
     replayed.expect_stdout(&["peer 1  lost push from peer 2", "identical", "Final states"]);

@@ -13,7 +13,7 @@ const SIM: &str = "
     director
     assembly simulation replay determinism explore delta_debugging
     search
-    explain shrinker exhaustive
+    explain shrinker verification exhaustive
     pipeline lock_step testing";
 
 /// The files that choose between a deprecated mode and today's.

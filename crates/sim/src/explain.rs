@@ -44,7 +44,6 @@ use crate::{Report, Settings, catch_panic};
 use details::Describer;
 use facts::Facts;
 use journal::{Input, Journal, Step};
-pub(crate) use narrate::counted;
 use script::Matching;
 use select::best;
 

@@ -41,7 +41,6 @@ mod inspection;
 pub mod limits;
 pub mod lock_step;
 mod monitor;
-mod neighbours;
 mod network;
 mod panics;
 mod peers;

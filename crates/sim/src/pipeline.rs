@@ -14,12 +14,12 @@ impl Search<'_> {
     #[must_use]
     #[inline(never)]
     pub fn run(&self) -> Findings {
-        let began = std::time::Instant::now();
+        let time_left = rounds::time_left(self);
         if let Some(Output::Findings(findings)) = self.in_child(|| Task::Run) {
             return *findings;
         }
         let part = rounds::run(self, self.seeds.clone());
-        merge::merge(self, vec![part], self.time_budget.and_then(|budget| began.checked_add(budget)))
+        merge::merge(self, vec![part], &time_left)
     }
 
     /// Searches some of the seeds, without shrinking a failure.
@@ -39,7 +39,7 @@ impl Search<'_> {
     pub fn merge(&self, parts: Vec<Part>) -> Findings {
         match self.in_child(|| Task::Merge(parts.clone())) {
             Some(Output::Findings(findings)) => *findings,
-            _ => merge::merge(self, parts, None),
+            _ => merge::merge(self, parts, &|| None),
         }
     }
 }

@@ -10,6 +10,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::Digest;
 
+/// For example `1 fault` or `2 faults`.
+pub(crate) fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
 /// The outcome and statistics of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]

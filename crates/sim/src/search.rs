@@ -38,6 +38,7 @@ pub(crate) mod gravity;
 mod isolation;
 pub(crate) mod jobs;
 pub(crate) mod liveness;
+pub(crate) mod neighbours;
 pub(crate) mod part;
 mod planner;
 pub(crate) mod rounds;

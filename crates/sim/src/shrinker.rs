@@ -24,11 +24,11 @@ use rumormill_core::{Instant, Outcome};
 
 use crate::director::{Heard, Style};
 use crate::engine::{CheckedEngine, Control};
-use crate::neighbours::fails_like;
 use crate::recoveries::{ActiveFault, is_input, is_recovery, remove_redundant_recoveries};
 use crate::search::corpus::Reseeding;
 use crate::search::jobs::reseed;
 use crate::search::liveness::{is_liveness_failure, without_faults};
+use crate::search::neighbours::fails_like;
 use crate::search::part::FailedRun;
 use crate::search::subject::{Purpose, advance, guarded, reason, with_grace};
 use crate::search::{Counterexample, Finding, Progress, Search, Tally};

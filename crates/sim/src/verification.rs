@@ -1,12 +1,12 @@
 //! Decides whether a saved failure is fixed. One pass proves little, since any change of the code shifts the timing.
-//! So its [neighbours](crate::neighbours) run too, until so many have passed that the old rate would have shown.
+//! So its [neighbours](crate::search::neighbours) run too, until so many have passed that the old rate would have shown.
 
 use std::fmt;
 
 use rumormill_core::Outcome;
 use serde::Serialize;
 
-use crate::neighbours::{Ending, Neighbourhood};
+use crate::search::neighbours::{Ending, Neighbourhood};
 use crate::search::{Case, Counterexample, Subject};
 use crate::{Report, Settings};
 
@@ -71,10 +71,10 @@ fn confidence((failures, runs): (u32, u32), passes: u32) -> f64 {
     // Beyond ten times the estimate, the density is negligible.
     let highest = (10.0 * failures / (failures + others)).min(1.0);
     let rates = (0..POINTS).map(|index| highest * (f64::from(index) + 0.5) / f64::from(POINTS));
-    let log_density = |rate: f64| (failures - 1.0) * rate.ln() + others * (1.0 - rate).ln();
+    let log_density = |rate: f64| (failures - 1.0) * libm::log(rate) + others * libm::log(1.0 - rate);
     let peak = rates.clone().map(log_density).fold(f64::MIN, f64::max);
-    let weight = |rate: f64| (log_density(rate) - peak).exp();
-    let all_pass = |rate: f64| weight(rate) * (1.0 - RATE_KEPT * rate).powf(passes.into());
+    let weight = |rate: f64| libm::exp(log_density(rate) - peak);
+    let all_pass = |rate: f64| weight(rate) * libm::pow(1.0 - RATE_KEPT * rate, passes.into());
     1.0 - rates.clone().map(all_pass).sum::<f64>() / rates.map(weight).sum::<f64>()
 }
 
@@ -220,7 +220,7 @@ impl fmt::Display for Verification {
 #[test]
 fn a_rarer_failure_and_a_smaller_sample_need_more_passes() {
     // With one failure in one run the rate is uniform, and the integral is elementary.
-    let exact = 1.0 - (1.0 - 0.5_f64.powi(11)) / (0.5 * 11.0);
+    let exact = 1.0 - (1.0 - 1.0 / 2_048.0) / (0.5 * 11.0);
     assert!((confidence((1, 1), 10) - exact).abs() < 1e-4);
     let needed = [(20, 20), (20, 200), (2, 20), (20, 20_000)].map(|rate| passes_for(CONFIDENCE, rate));
     assert!(needed[0] == RUNS_MIN && needed.is_sorted() && needed[1] > 90, "{needed:?}");

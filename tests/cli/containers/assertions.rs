@@ -22,10 +22,10 @@ fn each_kind_of_assertion_has_its_verdict() {
         ("always true true false", 1, "\"m\" fails at a: its condition is false"),
         ("always true false false", 3, "no run got to \"m\""),
         ("always false true false", 1, "\"m\" fails at a"),
-        ("always false false false", 0, "never reached: \"m\""),
-        ("sometimes true true false", 0, "never reached: \"m\""),
+        ("always false false false", 0, "Never reached: \"m\""),
+        ("sometimes true true false", 0, "Never reached: \"m\""),
         ("sometimes true true true", 0, "1 of 1 assertions reached"),
-        ("reachability true false false", 0, "never reached: \"m\""),
+        ("reachability true false false", 0, "Never reached: \"m\""),
         ("reachability true true true", 0, "1 of 1 assertions reached"),
         ("reachability false true false", 1, "it was reached"),
         ("reachability false false false", 0, "assertions"),
@@ -79,7 +79,7 @@ for length in range(int(sys.argv[1])):
         &format!("[{host}], setup_complete = True"),
         "parameters = [count('n', 4)], faults = [at('900ms', wait())]",
     );
-    project.run(EXPLORE).expect(0).expect_stdout(&["5 values of \"assertions\""]);
+    project.run(&format!("{EXPLORE} --verbose")).expect(0).expect_stdout(&["5 values of \"assertions\""]);
     let draw = |seed: u32| {
         let output = project.run(&format!("run t.star --set n=9 --seed {seed} --no-record --json")).expect(1).out;
         assert!(output.contains("a.py:7"), "{output}");
@@ -120,7 +120,7 @@ fn rusts_sdk_reports_to_the_file_and_to_an_images_library() {
         project
             .run(EXPLORE)
             .expect(0)
-            .expect_stdout(&["1 of 2 assertions reached", "never reached: \"a draw of zero\""]);
+            .expect_stdout(&["1 of 2 assertions reached", "Never reached: \"a draw of zero\""]);
         let words = ["\"below the limit\" fails at a", "assertions.rs:", "{\"limit\":1}"];
         project.run("run t.star --set limit=1").expect(1).expect_stdout(&words);
     }

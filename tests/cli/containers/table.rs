@@ -39,7 +39,7 @@ fn a_failing_row_heads_the_failure_and_its_command_replays_it() {
     assert!(line("fault ").split_whitespace().eq(["fault", "db", "api"]), "{out}");
     assert!(line("kill db for 2s ").ends_with("never recovers"), "{out}");
     assert!(line("freeze db for 2s ").ends_with("unaffected"), "{out}");
-    assert!(line("stop db for 2s: violated; 5 of ").ends_with(" rows failed"), "{out}");
+    assert!(line("FAILED: api never recovered").ends_with("(in the row `stop db for 2s`)"), "{out}");
     assert!(out.contains("1 more row not tried") && out.ends_with("exit 1\n"), "{out}");
 
     let command = line("    BUG=yes ");
@@ -62,7 +62,7 @@ fn a_pass_ends_with_its_basis_and_one_seed_has_no_table() {
         project.run(&format!("explore 'my <app>.yaml' {BRIEF} --crashes no --threads 1 --no-guidance {options}"))
     };
     let out = explore("--seeds 1..2 --report r.html").expect(0).expect_stderr(&["random faults follow"]).out;
-    assert!(out.contains("\npassed: ") && !out.contains("handler calls"), "{out}");
+    assert!(out.contains("\nNo failure in 18 runs") && !out.contains("handler calls"), "{out}");
     assert!(out.ends_with("add --crashes.\n"), "{out}");
     let page = project.read("r.html");
     assert!(page.contains("No data was checked") && page.contains("<summary>freeze db for 2s"));

@@ -46,7 +46,7 @@ fn a_race_of_two_drivers_shrinks_to_those() {
     project.run(EXPLORE).expect(1).expect_stdout(&[
         "the command main/parallel_driver_a fails at a",
         "the code 1",
-        "a starts #",
+        "a  starts #",
     ]);
     project.shell("mv failures/*.star failures/saved.star");
     assert_eq!(project.read("failures/saved.star").matches("request(").count(), 2);

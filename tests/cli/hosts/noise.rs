@@ -20,9 +20,10 @@ fn loss_among_stalls() -> String {
 fn a_story_tells_a_failed_sync_and_a_crash_before_later_stalls() {
     let folder = folder();
     write(folder.path(), CARELESS, &loss_among_stalls());
-    let output = rumormill(folder.path(), "run t.star --no-record").expect(1).out;
+    let output = rumormill(folder.path(), "run t.star --no-record --steps").expect(1).out;
     let story = output.split_once("What happened").unwrap().1.split_once("Left out:").unwrap().0;
-    assert!(story.contains("before fsync /host/data (the turning point)") && story.contains("db crashes"), "{story}");
+    assert!(story.contains("fails once before fsync data") && story.contains("db crashes"), "{story}");
+    assert!(output.contains("Cause: at 1.000 s, db crashes."), "{output}");
 }
 
 #[test]
@@ -55,16 +56,16 @@ fn a_story_tells_the_step_that_a_kill_interrupts_and_all_lines_of_a_quiet_server
     let stall = r#"at("1s", strike("db", "after create /host/half", "stall", during = "2s"))"#;
     let faults = format!(r#"{restarts} {stall}, {} at("5s", wait())"#, restart(20));
     write(folder.path(), &format!(r#"[host("db", sh("{script}"))]"#), &faults);
-    let output = rumormill(folder.path(), "run t.star --no-record").expect(1).out;
+    let output = rumormill(folder.path(), "run t.star --no-record --steps").expect(1).out;
     let story = output.split_once("What happened").unwrap().1.split_once("Left out:").unwrap().0;
-    assert!(story.contains("after create /host/half") && story.contains("db logs: merging"), "{story}");
+    assert!(story.contains("after create half") && story.contains("db logs: merging"), "{story}");
 }
 
 /// Returns the story of a run that fails.
 fn story_of(hosts: &str, faults: &str) -> String {
     let folder = folder();
     write(folder.path(), hosts, faults);
-    let output = rumormill(folder.path(), "run t.star --no-record").expect(1).out;
+    let output = rumormill(folder.path(), "run t.star --no-record --steps").expect(1).out;
     output.split_once("What happened").unwrap().1.split_once("\n\n").unwrap().0.into()
 }
 
@@ -78,7 +79,7 @@ fn a_story_without_faults_begins_with_its_race() {
         host("b", ["bash", "-c", "sleep 2; echo 1 >/dev/udp/db/7000"]),
     ]"#;
     let story = story_of(hosts, r#"at("3s", wait())"#);
-    assert!(story.contains("db receives from a") && story.contains("(the turning point)"), "{story}");
+    assert!(story.contains("db gets `2") && story.contains("db gets `1"), "{story}");
 }
 
 #[test]
@@ -86,7 +87,7 @@ fn a_story_does_not_quote_damage_as_the_output_of_its_server() {
     let host = r#"[host("db", sh("sleep 1; echo abc >data; sleep 1; grep -q abc data"))]"#;
     let faults = r#"at("1500ms", strike("db", "after open /host/data", "truncate", place = 8)), at("3s", wait())"#;
     let story = story_of(host, faults);
-    assert!(story.contains("at db, the failing disk lost all from byte 1 of /host/data"), "{story}");
+    assert!(story.contains("db the failing disk lost all from byte 1 of /host/data"), "{story}");
 }
 
 #[test]
@@ -100,10 +101,10 @@ fn the_decisive_kill_is_marked_and_comes_with_the_request_that_it_has_interrupte
     ]"#;
     let folder = folder();
     write(folder.path(), hosts, r#"at("2s", kill("db")), at("2s", restart("db")), at("3s", wait())"#);
-    let output = rumormill(folder.path(), "run t.star --no-record").expect(1).out;
+    let output = rumormill(folder.path(), "run t.star --no-record --steps").expect(1).out;
     let (story, steps) = output.split_once("most notable").unwrap();
-    let last_request = story.split_once("before that, ").unwrap().1.lines().next().unwrap();
-    assert!(last_request.contains("db receives from a") && last_request.contains("at 59 of /host/log"), "{story}");
+    let last_request = story.lines().take_while(|line| !line.ends_with("db is killed")).last().unwrap();
+    assert!(last_request.contains("db gets `job") && last_request.contains("at 59 of /host/log"), "{story}");
     assert!(steps.contains("at 59 of /host/log"), "{steps}");
     assert!(steps.lines().any(|line| line.starts_with('>') && line.ends_with("db is killed")), "{steps}");
 }

@@ -31,7 +31,7 @@ fn find(name: &str, faults: &str, [passing, failing]: [&str; 2]) -> String {
     let file = found["failure"]["file"].as_str().unwrap();
     rumormill(folder.path(), &format!("run --no-record --json {file}")).expect(1).expect_stdout(&["SIGABRT"]);
     let text = fs::read_to_string(folder.path().join(file)).unwrap();
-    text.lines().filter(|line| line.trim_start().starts_with("at(") || line.contains("last renames")).collect()
+    text.lines().filter(|line| line.trim_start().starts_with("at(") || line.contains(" removes ")).collect()
 }
 
 /// Counts those of a search that passes without these tactics.
@@ -45,7 +45,7 @@ fn count_branches(folder: &Path, seeds: &str, without: &str) -> u64 {
 fn a_search_goes_back_to_kill_a_host_between_two_rare_calls() {
     let plan = find("replace", r#"at("0s", nemesis("1s", kinds = ["sigkill"], settle = "20ms"))"#, ONE_ROUND);
     assert!(plan.contains(r#""after remove /host/state", "freeze""#), "{plan}");
-    assert!(plan.contains("remove /host/state at "), "{plan}");
+    assert!(plan.contains("db removes state"), "{plan}");
 }
 
 #[test]
@@ -165,12 +165,12 @@ fn a_longer_search_splits_the_broadcast_of_a_stamp_that_is_not_yet_stored() {
     );
     fs::write(folder.path().join("t.star"), experiment).unwrap();
     let mut command = support::rumormill(folder.path());
-    command.args(["explore", "t.star", "--seeds", "1..300"]);
+    command.args(["explore", "t.star", "--seeds", "1..300", "--steps"]);
     // These would only cost time.
     command.env("RUMORMILL_SEARCH_WITHOUT", "crash,crash-points,log-templates,outage,lone-outage");
     let output = support::finish(command.spawn().unwrap()).expect(1).out;
     let story = output.split_once("What happened").unwrap().1.split_once("\n\n").unwrap().0;
-    assert!(output.contains("nonlinearizable") && story.matches(r#""f":"write""#).count() >= 2, "{output}");
+    assert!(output.contains("nonlinearizable") && story.matches(" write ").count() >= 2, "{output}");
 }
 
 #[test]

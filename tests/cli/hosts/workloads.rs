@@ -174,7 +174,7 @@ fn each_seed_draws_a_mix_of_models_which_are_checked_apart() {
     let sets = "return items.append((f[0], value)) if value else [it for color, it in items if color == f[0]";
     simulate(folder.path(), "mixed.py", &format!("{sets}]")).expect(0);
     let explore = |options| rumormill(folder.path(), &format!("explore t.star --seeds 1..6 {options}"));
-    explore("").expect(0).expect_stdout(&["red.add", "blue.add", "audit 12 invoked"]);
+    explore("--verbose").expect(0).expect_stdout(&["red.add", "blue.add", "audit 12 invoked"]);
 
     simulate(folder.path(), "mixed.py", &format!("{sets} != 'b']"));
     explore("").expect(1).expect_stdout(&["blue", "lost"]);

@@ -197,7 +197,7 @@ fn a_counterexample_is_saved_and_fails_again() {
     let text = Exhaustive::new::<Toy>(settings("torn", 2)).save_to(folder.path()).check().unwrap_err().to_string();
     assert!(text.contains("within timeouts=0,crashes=1,duplicates=0,operations=0 has 2 steps"), "{text}");
     let again = rumormill_sim::testing::replay::<Toy>(folder.path().join("toy-seed-1.json")).unwrap_err().to_string();
-    assert!(again.contains("property right was violated") && again.contains("peer 1 restarts"), "{again}");
+    assert!(again.contains("property right was violated") && again.contains("peer 1  restarts"), "{again}");
 }
 
 #[test]

@@ -152,8 +152,8 @@ fn safety_violation_is_reduced_to_necessary_steps() {
         "(sent in step 3, 160 ms earlier): Store { padding: \"x\", value: 13 }",
         "value: 14 → 13",
         "note: stored 13",
-        "Turning point: the run passes",
-        "in the passing run, at ",
+        "Cause: at 0.305 s, delay the next \"Store\" message by 150 ms.",
+        "just before, 0 of 24 fail; just after, 24 of 24.",
         "Final states  peer 1  peer 2\nvalue         14      13\n",
     ] {
         assert!(text.contains(part), "{part:?} is not in\n{text}");
@@ -253,7 +253,9 @@ impl Launch for Loan {
 fn a_short_explanation_skips_no_timer_and_shows_names_and_written_values() {
     let exclusive = |world: &World<'_, Loan>| world.peers().filter(|peer| peer.state.has_key).count() <= 1;
     let subject = Subject::new(vec![Property::always("exclusive", "one peer has the key", exclusive)]);
-    let text = subject.run_and_assess(&Settings { peers: 2, ..settings(Plan::default(), &[]) }).unwrap_err();
+    let settings = Settings { peers: 2, ..settings(Plan::default(), &[]) };
+    let steps = subject.explain(&settings, &|| false).unwrap().unwrap().lines().join("\n");
+    let text = subject.run_and_assess(&settings).unwrap_err() + &steps;
     for part in [
         "violated at 500ms on owner",
         "borrower receives from owner",
@@ -277,7 +279,7 @@ fn liveness_explanation_shows_the_lost_message() {
     let story = subject("converges").explain(&settings, &|| false).unwrap().unwrap();
     let text = story.lines().join("\n");
     assert!(!story.is_sufficient && text.contains("to peer 2 (lost: dropped by the plan)"), "{text}");
-    assert!(text.contains("the run passes without the fault at 0.305 s (drop the next \"Store\" message)"), "{text}");
+    assert!(text.contains("Cause: at 0.305 s, drop the next \"Store\" message."), "{text}");
     assert_eq!(story.states[0].1[..2], ["13", "12"], "{text}");
     let cycle = story.cycle.join("\n");
     assert!(cycle.contains("every 50 ms, peer ") && cycle.contains("Heartbeat") && !cycle.contains("Store"), "{text}");

@@ -102,9 +102,11 @@ fn a_search_shrinks_to_the_necessary_fault_points_and_names_them() {
     let faults = found.settings.plan.faults.iter().map(|timed| timed.fault.name()).filter(|name| *name != "wait");
     assert_eq!(faults.collect::<Vec<_>>(), ["fault_point"; 2], "{found}");
     let text = found.explanation.join("\n");
-    for line in
-        [r#"the fault point "small-buffer" fires"#, r#"the fault point "skip" fires"#, "passes without the fault"]
-    {
+    for line in [
+        r#"the fault point "small-buffer" fires"#,
+        r#"the fault point "skip" fires"#,
+        "Cause: at 0.100 s, the fault point",
+    ] {
         assert!(text.contains(line), "{text}");
     }
 }

@@ -95,7 +95,7 @@ fn guided_search_finds_a_bug_that_random_search_misses() {
     let guided = Search::new::<Ladder<7>>(1..=1000, settings).run();
     assert!(guided.summary.branches > 0, "{guided:?}");
     let Some(Finding::Counterexample(found)) = &guided.finding else { panic!("{guided:?}") };
-    assert!(found.to_string().contains("Found in a branch of this seed, with other faults from "), "{found}");
+    assert!(found.branched_at.is_some(), "{found}");
     let random = Search::new::<Ladder<7>>(1..=1000, settings).guided(false).check().unwrap();
     assert!(random.branches == 0 && random.events > guided.summary.events, "{random}\n{}", guided.summary);
 }

@@ -120,15 +120,22 @@ fn passing_search_summarizes_faults_and_activity() {
 #[test]
 fn a_safety_violation_names_the_seed_and_the_property() {
     let text = failure(|seed| settings(seed, "no deduplication"));
-    assert!(text.starts_with("seed 5 failed: property once was violated at "), "{text}");
-    assert!(text.contains("\nShrunk to 3 peers in ") && text.contains(" ms earlier): Tell\n"), "{text}");
+    assert!(
+        text.starts_with("seed 5 failed: at peer 1") && text.contains("\nproperty once was violated at "),
+        "{text}"
+    );
+    assert!(
+        text.contains("(shrunk to 0 faults and 0 operations)") && text.contains("gets Tell (from peer 3"),
+        "{text}"
+    );
 }
 
 #[test]
 fn liveness_violation_is_reproducible_from_seed() {
     let settings = |seed| settings(seed, if seed < 7 { "none" } else { "no retry" });
     let text = failure(settings);
-    assert!(text.starts_with("seed 7 failed: property heard was violated at "), "{text}");
+    assert!(text.starts_with("seed 7 failed: ") && text.contains("\nproperty heard was violated at "), "{text}");
+    assert!(text.contains("Cause: at 0.000 s, partition"), "a fault at the very start is a fault: {text}");
     assert_eq!(check_seeds::<Rumor>(7..=7, settings).unwrap_err().to_string(), text);
 }
 

@@ -52,7 +52,10 @@ fn file_set(cluster: &mut Cluster, syncs_folder: bool) {
 #[test]
 fn a_saved_failure_still_loses_a_synced_file_of_an_unsynced_folder() {
     let text = replay(FAILURE, |cluster| file_set(cluster, false)).unwrap_err().to_string();
-    assert!(text.contains("linearizable") && text.contains("the power cut lost: create /"), "{text}");
+    assert!(
+        text.contains("linearizable") && text.contains("creates /6 during #6, but has not synced the directory"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -65,7 +65,7 @@ fn counter(cluster: &mut Cluster, mistake: Mistake) {
 
 #[test]
 fn an_acknowledgement_before_fsync_is_caught() {
-    let text = fails(&["handed out twice", "counter crashes", "counter restarts"], |it| {
+    let text = fails(&["handed out twice", "counter  loses power", "counter  restarts"], |it| {
         counter(it, Mistake::AcknowledgesEarly)
     });
     assert!(!text.contains("TCP control") && !text.contains("TCP retransmission"), "{text}");
@@ -73,8 +73,8 @@ fn an_acknowledgement_before_fsync_is_caught() {
 
 #[test]
 fn a_rename_without_fsync_of_the_directory_is_caught() {
-    let loss = "at counter, the power cut lost: rename /count.new to /count (done at ";
-    fails(&["handed out twice", loss, "no later sync of the directory"], |cluster| {
+    let loss = "counter  renames /count.new to /count, but has not synced the directory";
+    fails(&["handed out twice", loss], |cluster| {
         counter(cluster, Mistake::ForgetsTheDirectory);
     });
 }

@@ -20,8 +20,7 @@ fn the_macros_do_nothing_outside_a_simulation() {
 
 #[test]
 fn a_fault_point_leads_to_a_failed_assertion_with_the_log_before_it() {
-    let parts =
-        ["assertions", "it: always! failed at", "3 is too many", "note: WARN retrying attempt=3", "\"retry\" fires"];
+    let parts = ["assertions", "it: always! failed at", "3 is too many", "WARN retrying attempt=3", "\"retry\" fires"];
     let text = fails(&parts, |cluster| {
         cluster.host("it", async || {
             for attempt in (1..).take_while(|_| fault_point("retry")) {
@@ -66,7 +65,7 @@ fn uptimes(cluster: &mut Cluster) {
 
 #[test]
 fn published_states_are_checked_across_hosts_and_over_time() {
-    fails(&["never_falls", "b restarts"], |cluster| {
+    fails(&["never_falls", "b  restarts"], |cluster| {
         uptimes(cluster);
         let mut highest = 0;
         cluster.always("never_falls", move |states: &Published<u64>| {
@@ -119,12 +118,11 @@ fn register(cluster: &mut Cluster) {
 
 #[test]
 fn a_lost_write_is_shrunk_to_that_write_and_the_read_that_misses_it() {
-    let text = fails(&["linearizable", "is acknowledged at client1", "last exchange, with register"], register);
-    assert!(text.contains("Shrunk to 2 peers") && !text.contains("peer 1"), "{text}");
-    // The read can be a client's or a final one.
-    let (before, after) = text.split_once("\n\n").unwrap().1.split_once("register restarts").unwrap();
-    assert!(before.matches("is asked").count() == 1 && before.contains(r#"{"write":"#), "{text}");
-    assert!(after.lines().any(|line| line.contains("is asked") && line.ends_with(r#""read""#)), "{text}");
+    let text = fails(&["linearizable", "shrunk to 1 fault and 1 operation", "(last exchange of #"], register);
+    assert!(!text.contains("peer 1"), "{text}");
+    let (before, after) = text.split_once("\n\n").unwrap().1.split_once("register  restarts").unwrap();
+    assert!(before.matches("(called at").count() == 1 && before.contains(" write "), "{text}");
+    assert!(after.contains(" read: null"), "{text}");
     let file = text.split("rumormill run ").nth(1).unwrap().split(" --watch").next().unwrap().trim_matches('\'');
     assert!(replay(file, register).unwrap_err().to_string().contains("property linearizable was violated"));
     let error =

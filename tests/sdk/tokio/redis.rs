@@ -57,7 +57,7 @@ fn register_with_a_kill(cluster: &mut Cluster) {
 
 #[test]
 fn a_killed_redis_loses_a_write() {
-    fails(&["linearizable was violated", "redis restarts"], register_with_a_kill);
+    fails(&["linearizable was violated", "redis    restarts"], register_with_a_kill);
 }
 
 #[test]

@@ -52,7 +52,12 @@ fn tried_and_not(found: &Found) -> (Vec<String>, Vec<&'static str>) {
 pub(super) fn lines(found: &Found) -> Vec<String> {
     let summary = &found.summary;
     let own = Vec::from_iter(found.checked.iter().filter(|name| !is_built_in(name)).cloned());
-    let mut rows = vec![("Checked", labels(if own.is_empty() { &found.checked } else { &own }))];
+    let mut checked = labels(if own.is_empty() { &found.checked } else { &own });
+    let (declared, missed) = (summary.assertions.len(), summary.never_reached());
+    if declared > 0 {
+        checked += &format!("; {} of {declared} assertions reached", declared - missed.len());
+    }
+    let mut rows = vec![("Checked", checked.trim_start_matches("; ").to_string())];
     // The table and its basis say this of a Compose file.
     if found.table.is_none() && summary.seeds > 0 {
         let (tried, untried) = tried_and_not(found);
@@ -63,7 +68,7 @@ pub(super) fn lines(found: &Found) -> Vec<String> {
     rows.extend([
         ("Not checked", labels(&unchecked(found))),
         ("Given up", abandoned.unwrap_or_default()),
-        ("Never reached", summary.never_reached().join("; ")),
+        ("Never reached", missed.join("; ")),
         ("Simulated Linux", Vec::from_iter(summary.activity.omitted.iter().cloned()).join("; ")),
     ]);
     rows.retain(|(_, text)| !text.is_empty());

@@ -69,14 +69,19 @@ pub fn fit(text: &str, width: usize, lines_max: usize) -> Vec<String> {
     lines
 }
 
-/// Returns the first lines of a violation's text and, of a quoted log or traceback, also the last.
+/// Returns the first line of a violation's text, and the end of the log or traceback that it quotes.
 fn excerpt(text: &str) -> Vec<String> {
-    let mut lines = Vec::from_iter(text.lines().filter(|line| !line.trim().is_empty()));
-    if lines.len() > TEXT_LINES {
-        lines.splice(2..lines.len() - (TEXT_LINES - 3), ["    …"]);
+    let lines = Vec::from_iter(text.lines().filter(|line| !line.trim().is_empty()));
+    let Some((first, quoted)) = lines.split_first() else { return Vec::new() };
+    let mut shown = fit(first, WIDTH, SENTENCE_LINES);
+    let indented = |line: &&str| fit(line, WIDTH - 2, EVENT_LINES).into_iter().map(|part| format!("  {part}"));
+    let quoted = Vec::from_iter(quoted.iter().flat_map(indented));
+    let room = TEXT_LINES - shown.len();
+    if quoted.len() > room {
+        shown.push("  …".into());
     }
-    let lines_each = (TEXT_LINES / lines.len().max(1)).min(SENTENCE_LINES);
-    lines.iter().flat_map(|line| fit(line, WIDTH, lines_each)).collect()
+    shown.extend_from_slice(&quoted[quoted.len().saturating_sub(TEXT_LINES - shown.len())..]);
+    shown
 }
 
 impl Explanation {

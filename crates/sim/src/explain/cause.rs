@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rumormill_core::explanation::Share;
+use rumormill_core::facts::Symptom;
 use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::time::nanos;
 use rumormill_core::{Instant, Outcome};
@@ -15,8 +16,8 @@ use super::journal::{Input, Step};
 use super::{Explainer, Recorded};
 use crate::Settings;
 use crate::engine::Control;
-use crate::neighbours::{fails_like, finish, retimed};
 use crate::recoveries::{is_input, is_recovery, remove_redundant_recoveries};
+use crate::search::neighbours::{fails_like, finish, retimed};
 use crate::search::subject::{Purpose, guarded};
 
 /// The bounds of the number of neighbours at each moment.
@@ -52,7 +53,7 @@ struct Measured {
 
 struct Curve<'a> {
     explainer: &'a Explainer<'a>,
-    /// The last step of each instant, or its fault.
+    /// The start, before any fault. Then the last step of each instant, or its fault.
     moments: Vec<Step>,
     /// Each fault that has happened, with the time at which it did. A strike waits for its site.
     faults: Vec<(u64, &'a Timed)>,
@@ -67,21 +68,25 @@ fn is_adverse(fault: &Fault) -> bool {
 
 /// `steps` are those that may be the cause, and `end` is the time at which the failure shows.
 pub(super) fn find(explainer: &Explainer<'_>, whole: &Recorded, steps: &[Step], end: u64) -> Cause {
+    // Each such run would wait for a timeout in real time.
+    if matches!(explainer.report.symptom(), Symptom::Hang) {
+        return Cause::default();
+    }
     let subject = explainer.subject;
     let plan = &explainer.settings.plan;
     let entry = |step: &Step| if let Input::Fault(index) = step.input { plan.faults.get(index) } else { None };
     let fault_steps = whole.journal.steps.iter().filter(|step| entry(step).is_some_and(|it| is_adverse(&it.fault)));
     let ready = plan.faults.iter().find(|timed| matches!(timed.fault, Fault::AwaitReady { .. }));
     let start = ready.map_or(0, |ready| nanos(ready.at).saturating_sub(1));
-    let mut moments = BTreeMap::from([(start, Step { time: start, ..whole.journal.steps[0] })]);
-    let later = steps.iter().filter(|step| step.peer > 0).chain(fault_steps.clone());
-    moments.extend(later.filter(|step| start < step.time && step.time <= end).map(|step| (step.time, *step)));
+    let later = steps.iter().filter(|step| step.peer > 0 && start < step.time).chain(fault_steps.clone());
+    let later = later.filter(|step| (start..=end).contains(&step.time)).map(|step| (step.time, *step));
+    let before_all = Step { time: start, ..whole.journal.steps[0] };
 
     let budget = subject.shrink_budget / if subject.reuses_work() { 16 } else { 8 };
     let runs = (budget / MOMENTS / (subject.cost)(&explainer.report).max(1)).clamp(RUNS.0, RUNS.1);
     let mut curve = Curve {
         explainer,
-        moments: moments.into_values().collect(),
+        moments: [before_all].into_iter().chain(BTreeMap::from_iter(later).into_values()).collect(),
         faults: fault_steps.filter_map(|step| Some((step.time, entry(step)?))).collect(),
         measured: BTreeMap::new(),
         runs: runs as u32,
@@ -97,11 +102,12 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Recorded, steps: &[Step], 
 }
 
 impl Curve<'_> {
-    /// Returns a neighbour that has all steps up to a time.
-    fn neighbour(&self, time: u64, number: u32) -> Settings {
+    /// Returns a neighbour that has all steps up to a moment.
+    fn neighbour(&self, moment: usize, number: u32) -> Settings {
+        let time = self.moments[moment].time;
         let mut settings = self.explainer.concrete.clone();
         let has_happened = |timed: &Timed| self.faults.iter().any(|(when, fault)| *when <= time && *fault == timed);
-        settings.plan.faults.retain(|timed| !is_adverse(&timed.fault) || has_happened(timed));
+        settings.plan.faults.retain(|timed| !is_adverse(&timed.fault) || moment > 0 && has_happened(timed));
         remove_redundant_recoveries(&mut settings);
         Settings { plan: retimed(settings.plan.clone(), Duration::from_nanos(time + 1), number), ..settings }
     }
@@ -118,7 +124,7 @@ impl Curve<'_> {
         let mut measured = Measured { share: Share::default(), passing: None };
         measured.share.time = Instant::from_nanos(time);
         for number in 1..=self.runs {
-            let settings = self.neighbour(time, number);
+            let settings = self.neighbour(index, number);
             let run = guarded(|| {
                 let mut run = subject.start(&settings, Purpose::Audit)?;
                 Ok((finish(&mut run, original.events, is_cancelled), (subject.cost)(&run.report())))

@@ -13,6 +13,7 @@ use super::details::{Details, Note, Write};
 use super::journal::{Input, Step};
 use super::output::Output;
 use crate::engine::{Control, TypedControl};
+use crate::report::counted;
 use crate::tree::Tree;
 
 /// The maximum number of state changes listed per step. The same limit applies to notes, and to other effects.
@@ -35,11 +36,6 @@ const CELL_WIDTH: usize = 40;
 
 pub(super) fn seconds(time: u64) -> String {
     format!("{:.3} s", Instant::from_nanos(time).as_secs_f64())
-}
-
-/// For example `1 fault` or `2 faults`.
-pub(crate) fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 fn shorten(text: &str) -> String {

@@ -10,8 +10,9 @@ use rumormill_core::plan::words::span;
 
 use super::Recorded;
 use super::journal::{Input, Journal, Step};
-use super::narrate::{self, counted, seconds, shorten_to};
+use super::narrate::{self, seconds, shorten_to};
 use super::output::pattern;
+use crate::report::counted;
 
 /// A step repeats if there are at least this many like it.
 const REPEATS_MIN: usize = 4;

@@ -7,9 +7,9 @@ use rumormill_core::plan::{Fault, Intercept};
 use rumormill_core::time::nanos;
 
 use super::journal::{Input, Journal, Step};
-use super::narrate::counted;
 use super::{Explainer, Recorded, STEPS_MAX, exchanges, rank, routine};
 use crate::recoveries::is_input;
+use crate::report::counted;
 
 /// The maximum number of faults to show when no replay has confirmed that they are needed for the failure.
 const FAULTS_MAX: usize = 10;

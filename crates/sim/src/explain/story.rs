@@ -17,11 +17,12 @@ use super::exchanges::{self, Exchange};
 use super::facts::Operation;
 use super::journal::{Input, Step};
 use super::losses::Loss;
-use super::narrate::{self, counted, seconds, shorten_to};
+use super::narrate::{self, seconds, shorten_to};
 use super::output::{Line, most_telling, weight};
 use super::{Explainer, Recorded, wording};
 use crate::engine::TypedControl;
 use crate::recoveries::{is_input, is_recovery};
+use crate::report::counted;
 use crate::search::gravity::Gravity;
 
 // How many facts of each kind are told. The last line counts the others.
@@ -129,15 +130,24 @@ impl<'a> Story<'a> {
         let mut event = Highlight::default();
         event.time = Instant::from_nanos(time);
         event.who = if peer == 0 { String::new() } else { self.name(peer) };
-        event.text = text;
+        // The end of a quoted line says nothing.
+        event.text = text.replace("\\r\\n`", "`").replace("\\n`", "`");
         event.rank = rank;
-        match self
-            .events
-            .iter_mut()
-            .find(|known| (known.time, &known.who, &known.text) == (event.time, &event.who, &event.text))
-        {
-            Some(known) => known.rank = known.rank.min(rank),
-            None => self.events.push(event),
+        // A restart is both a fault and a step, and a rename may also be a loss.
+        let results = event.text.strip_prefix("restarts;");
+        let mut simultaneous =
+            self.events.iter_mut().filter(|known| (known.time, &known.who) == (event.time, &event.who));
+        let is_same = |known: &&mut Highlight| {
+            known.text.starts_with(&event.text)
+                || event.text.starts_with(&known.text)
+                || results.is_some() && known.text.starts_with("restarts ")
+        };
+        let Some(known) = simultaneous.find(is_same) else { return self.events.push(event) };
+        known.rank = known.rank.min(rank);
+        match results {
+            _ if event.text.starts_with(&known.text) => known.text = event.text,
+            Some(results) if !known.text.ends_with(results) => known.text += &format!(";{results}"),
+            _ => {}
         }
     }
 
@@ -433,10 +443,10 @@ impl<'a> Story<'a> {
     /// Returns the cited operation that was in progress when a lost change was made, and that was acknowledged.
     fn operation_of(&self, loss: &Loss) -> Option<u64> {
         let written = loss.written?;
-        let mut during = self.run.facts.operations.values().filter(|operation| operation.span().contains(&written));
-        during
-            .find(|operation| operation.reply.as_ref().is_some_and(|reply| reply.is_success))
-            .map(|operation| operation.id)
+        let during = self.run.facts.operations.values().filter(|operation| operation.span().contains(&written));
+        let acknowledged = during.filter(|operation| operation.reply.as_ref().is_some_and(|reply| reply.is_success));
+        // A call that has long been waiting is unlikely to have made it.
+        acknowledged.max_by_key(|operation| operation.invoked).map(|operation| operation.id)
     }
 
     /// Whether a fault of the disk, and not a power cut, may have removed the change.
@@ -582,7 +592,7 @@ impl<'a> Story<'a> {
                 _ => rank::LEAD + u8::from(!is_marked),
             };
             let verb = if line.author == Author::Disk { "" } else { "logs: " };
-            self.add(line.time, line.peer, rank, format!("{verb}{}", line.text));
+            self.add(line.time, line.peer, rank, format!("{verb}{}", wording::log_line(&line.text)));
         }
     }
 }

@@ -16,6 +16,10 @@ use crate::Report;
 const INPUT_MAX: usize = 90;
 const RESULTS_MAX: usize = 4;
 
+/// A log line has its time among so many first words.
+const STAMP_WORDS_MAX: usize = 5;
+const MONTHS: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec";
+
 /// Returns the sentence that announces a failure. `system` is the name of what has served the clients.
 pub(super) fn headline(report: &Report, names: &Names, system: &str) -> String {
     let text = without_output(report.failure_text());
@@ -28,7 +32,10 @@ pub(super) fn headline(report: &Report, names: &Names, system: &str) -> String {
         };
     };
     let who = (violation.peer > 0).then(|| names.of(violation.peer));
+    let exception =
+        text.strip_prefix("Traceback").and_then(|rest| rest.lines().skip(1).find(|it| !it.starts_with(' ')));
     match report.symptom() {
+        _ if let Some((who, exception)) = who.as_ref().zip(exception) => format!("{who} raised {exception}"),
         Symptom::Anomaly { kind, .. } if let Some(words) = plain_words(kind) => format!("{system} {words}"),
         Symptom::Unrecovered { service } => format!("{service} never recovered from the faults"),
         _ if violation.property == RECOVERS => format!("{system} stopped answering, and never recovered"),
@@ -82,6 +89,7 @@ pub(super) fn reply(call: &str, text: &str) -> String {
         None => format!("outcome unknown{}", error.unwrap_or_default()),
         Some(false) => format!("failed{}", error.unwrap_or_default()),
         Some(true) if is_write && (result.is_null() || Some(result) == argument.as_ref()) => "ok".into(),
+        Some(true) if is_write => format!("returns {}", value(result)),
         Some(true) => value(result),
     }
 }
@@ -95,6 +103,20 @@ pub(super) fn file_change(change: &FileChange) -> String {
     };
     // A program starts in this folder.
     text.replace(" /host/", " ")
+}
+
+/// Leaves out the time at the start of a log line, with its date and process id.
+pub(super) fn log_line(line: &str) -> String {
+    let words = Vec::from_iter(line.splitn(STAMP_WORDS_MAX + 1, ' '));
+    let is_time = |word: &&str| word.matches(':').count() >= 2 && word.matches(char::is_alphabetic).count() <= 2;
+    let Some(time) = words[..words.len() - 1].iter().position(is_time) else { return line.into() };
+    let is_of_stamp =
+        |word: &str| word.contains(|it: char| it.is_ascii_digit()) || MONTHS.split(' ').any(|it| it == word);
+    if words[..time].iter().skip(1).any(|word| !is_of_stamp(word)) {
+        return line.into();
+    }
+    let levels = words[..time].iter().filter(|word| !is_of_stamp(word));
+    Vec::from_iter(levels.chain(&words[time + 1..]).copied()).join(" ")
 }
 
 /// Whether a change takes items from a collection, as the truncation of a log does.
@@ -135,7 +157,9 @@ pub(super) fn step(step: &Step, names: &Names) -> String {
     };
     let effects = step.effects.iter().filter(is_told);
     let effects = effects.map(|effect| effect.trim_start_matches("! ").trim_start_matches("note: ").to_string());
-    for result in changes.take(RESULTS_MAX).chain(effects.take(RESULTS_MAX)) {
+    let mut effects = Vec::from_iter(effects);
+    effects.dedup();
+    for result in changes.take(RESULTS_MAX).chain(effects.into_iter().take(RESULTS_MAX)) {
         text += &format!("; {result}");
     }
     text
@@ -160,4 +184,11 @@ fn operations_and_replies_lose_their_json() {
     assert_eq!(reply(add, r#"{"type":"ok","value":61}"#), "ok");
     assert_eq!(reply(add, r#"{"type":"info","error":"timeout"}"#), "outcome unknown (timeout)");
     assert_eq!(reply(r#"{"f":"read","value":null}"#, r#"{"type":"ok","value":null}"#), "null");
+}
+
+#[test]
+fn log_lines_lose_only_their_stamps() {
+    assert_eq!(log_line("16000:S 01 Jan 2025 00:00:06.676 # Starting a failover"), "# Starting a failover");
+    assert_eq!(log_line("WARN 2025-01-01T00:00:01Z no leader"), "WARN no leader");
+    assert_eq!(log_line("lease ends at 00:00:09 for b"), "lease ends at 00:00:09 for b");
 }

@@ -1,6 +1,6 @@
 //! Merges the parts of a search, and has its failures shrunk and explained.
 
-use std::time::Instant;
+use std::time::Duration;
 
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::coverage::Probe;
@@ -11,8 +11,7 @@ use crate::search::part::{Failed, Part};
 use crate::search::{Finding, Findings, GRACE, Search, Table, rounds};
 use crate::shrinker;
 
-/// `end` is that of the time budget.
-pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, end: Option<Instant>) -> Findings {
+pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, time_left: &dyn Fn() -> Option<Duration>) -> Findings {
     let mut parts = parts.into_iter();
     let mut summary = Summary::default();
     let mut witnessed = Witnessed::default();
@@ -65,7 +64,7 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, end: Option<Instant>)
         Failed::Run(mut run) => {
             run.settings.threads = 1;
             run.settings.community = search.settings_of(run.settings.seed).community;
-            let share = end.map(|end| (end.saturating_duration_since(Instant::now()) / left).max(GRACE));
+            let share = time_left().map(|time| (time / left).max(GRACE));
             shrinker::confirm(search, *run, summary.events, &rounds::deadline(search, share))
         }
         Failed::Nondeterminism { seed, text } => Finding::Nondeterminism { seed, text },

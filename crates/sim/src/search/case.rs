@@ -12,7 +12,7 @@ use rumormill_core::{Parameters, Topology, Value};
 use serde::{Deserialize, Serialize};
 
 use super::{CargoTest, Subject};
-use crate::neighbours::Neighbourhood;
+use crate::search::neighbours::Neighbourhood;
 use crate::{Report, Settings, Simulate, StopRule};
 
 const FORMAT: u32 = 1;

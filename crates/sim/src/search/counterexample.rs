@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::subject::violations;
 use super::{Case, Cause, GRACE, Search, Subject, rounds};
-use crate::explain::counted;
-use crate::neighbours::Neighbourhood;
 use crate::recoveries::{is_input, is_recovery};
+use crate::report::counted;
+use crate::search::neighbours::Neighbourhood;
 use crate::{Report, Settings};
 
 /// The variable that adds all steps to the message of a failing test.

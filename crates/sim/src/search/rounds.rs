@@ -20,6 +20,12 @@ pub(crate) fn deadline(search: &Search<'_>, budget: Option<Duration>) -> impl Fn
     move || search.is_cancelled() || budget.is_some_and(|budget| began.elapsed() >= budget)
 }
 
+/// Returns a function that tells how much of the search's time budget is left, counted from this call.
+pub(crate) fn time_left(search: &Search<'_>) -> impl Fn() -> Option<Duration> {
+    let began = std::time::Instant::now();
+    move || search.time_budget.map(|budget| budget.saturating_sub(began.elapsed()))
+}
+
 pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>) -> Part {
     let is_out_of_time = deadline(search, search.time_budget);
     // A search that goes on after a failure leaves time to shrink it.

@@ -3,20 +3,27 @@
 
 use std::time::Duration;
 
-use rumormill_core::plan::Plan;
+use rumormill_core::plan::{Fault, Plan, Timed};
 
 use super::Shrinker;
 use super::entries::{is_command, is_removable};
+use crate::search::gravity::Gravity;
 use crate::search::liveness::without_faults;
 
 /// Delta debugging alone is enough for a plan with at most this many faults and calls.
 const SHORT_PLAN: usize = 24;
 
 /// A cut is looked for until it is known to within this part of the plan.
-const CUT_PRECISION: usize = 24;
+const CUT_PRECISION: usize = 12;
 
 /// After a cut, the faults that are in effect last this much longer.
 const AFTERMATH: Duration = Duration::from_millis(200);
+
+/// Whether an entry is of a kind that a run has hundreds of.
+fn is_background(timed: &Timed) -> bool {
+    is_removable(timed)
+        && (matches!(timed.fault, Fault::Request { .. }) || Gravity::of(&timed.fault) == Gravity::Jitter)
+}
 
 /// Removes the faults and calls after a time. If `may_hurry`, the rest follows sooner, with the same time to settle.
 fn cut_after(plan: &mut Plan, time: Duration, may_hurry: bool) {
@@ -30,12 +37,12 @@ fn cut_after(plan: &mut Plan, time: Duration, may_hurry: bool) {
 }
 
 impl Shrinker<'_> {
-    fn removable_times(&self) -> Vec<Duration> {
-        self.best.plan.faults.iter().filter(|timed| is_removable(timed)).map(|timed| timed.at).collect()
+    fn times_of(&self, is_chosen: fn(&Timed) -> bool) -> Vec<Duration> {
+        self.best.plan.faults.iter().filter(|timed| is_chosen(timed)).map(|timed| timed.at).collect()
     }
 
     pub(super) fn shrink_coarsely(&mut self) {
-        if self.removable_times().len() <= SHORT_PLAN {
+        if self.times_of(is_removable).len() <= SHORT_PLAN {
             return;
         }
         // A run without faults after each success would take half of the tries. For safety, one at the end will do.
@@ -56,23 +63,27 @@ impl Shrinker<'_> {
 
     fn cut(&mut self) {
         self.attempt(without_faults(&self.best));
-        self.cut_end();
+        let may_hurry = !self.is_liveness && !self.best.plan.faults.iter().any(|timed| is_command(&timed.fault));
+        self.cut_end(is_removable, |plan, time| cut_after(plan, time, may_hurry));
+        // The crash that shows a loss can come long after the last call that matters.
+        if self.times_of(is_background) != self.times_of(is_removable) {
+            self.cut_end(is_background, |plan, time| plan.faults.retain(|it| it.at <= time || !is_background(it)));
+        }
         // What was due after the violation can go, and the strikes at sites that no host comes to any more.
         let unapplied = std::mem::take(&mut self.unapplied);
         self.attempt_plan(|plan| plan.faults.retain(|timed| !is_removable(timed) || !unapplied.contains(timed)));
         self.remove_unlikely(false);
     }
 
-    /// Ends the plan as early as keeps the failure. All that precedes a cut repeats exactly, so this works for the
-    /// most fragile race.
-    fn cut_end(&mut self) {
-        let may_hurry = !self.is_liveness && !self.best.plan.faults.iter().any(|timed| is_command(&timed.fault));
-        let latest_first = Vec::from_iter(self.removable_times().into_iter().rev());
+    /// Cuts after the earliest chosen entry at which that keeps the failure. All that precedes a cut repeats exactly,
+    /// so this works for the most fragile race.
+    fn cut_end(&mut self, is_chosen: fn(&Timed) -> bool, cut: impl Fn(&mut Plan, Duration)) {
+        let latest_first = Vec::from_iter(self.times_of(is_chosen).into_iter().rev());
         let mut kept = 0;
         let mut lost = latest_first.len();
         while lost - kept > (latest_first.len() / CUT_PRECISION).max(1) {
             let middle = kept.midpoint(lost);
-            let is_kept = self.attempt_plan(|plan| cut_after(plan, latest_first[middle], may_hurry));
+            let is_kept = self.attempt_plan(|plan| cut(plan, latest_first[middle]));
             if is_kept { kept = middle } else { lost = middle }
         }
     }

@@ -9,7 +9,7 @@ use super::Shrinker;
 use crate::Settings;
 use crate::director::Director;
 use crate::engine::Control;
-use crate::neighbours::Neighbours;
+use crate::search::neighbours::Neighbours;
 
 /// Returns the time of the first entry in which two plans differ.
 pub(super) fn first_difference(one: &Plan, other: &Plan) -> Duration {

@@ -3,8 +3,10 @@
 //! Shrinking tries them where a smaller plan passes, an explanation finds the cause with them, and a saved failure
 //! records how many of them fail, so that a fix can be [verified](crate::verification).
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use rumormill_core::facts::Symptom;
 use rumormill_core::plan::{Fault, Latency, Plan, Timed, Timing};
 use rumormill_core::rng::mix;
 use rumormill_core::time::nanos;
@@ -20,6 +22,10 @@ use crate::{Report, Settings};
 /// Measuring ends with so many failures, once it has had as many runs. Runs of hosts are dear.
 const FAILURES_WANTED: u32 = 20;
 const FAILURES_OF_HOSTS: u32 = 6;
+
+/// A latency gets so many runs to show a quarter of those failures, and the best one gets more.
+const PROBE_RUNS: u32 = 300;
+const RUNS_MAX: u32 = 2_000;
 
 /// A neighbour is given up at ten times the events of its run, and this many more.
 const EXTRA_EVENTS: u64 = 20_000;
@@ -165,11 +171,19 @@ pub(crate) struct Neighbourhood {
     /// The neighbours whose faults have reached their events, and those among them that have failed in the same way.
     pub runs: u32,
     pub failures: u32,
-    /// That of the search. Shrinking may have made it constant.
+    /// One of the [`latencies`].
     latency: Latency,
     ties: Vec<Tie>,
     /// See [`sprung_traps`].
     traps: usize,
+}
+
+/// Returns the latencies that neighbours may have. The widest is the least sensitive to a change of the code, and comes
+/// first. But shrinking may have made it constant, and moved the faults so close that they fit only that.
+fn latencies(of_search: Latency, of_run: &Latency) -> Vec<Latency> {
+    let Latency::Constant(constant) = *of_run else { return vec![of_search] };
+    let around = |part: u32| Latency::Uniform { min: constant - constant / part, max: constant + constant / part };
+    if of_search == *of_run { vec![of_search] } else { vec![of_search, around(2), around(10)] }
 }
 
 /// How a neighbour has ended.
@@ -206,23 +220,35 @@ impl Neighbourhood {
         is_cancelled: &dyn Fn() -> bool,
     ) -> Option<Self> {
         let (original, listened) = Self::listen(subject, settings, is_cancelled).ok()??;
-        let mut measured = Self { latency, ..listened };
-        let neighbours = measured.neighbours(settings);
-        let wanted = if subject.reuses_work() { FAILURES_OF_HOSTS } else { FAILURES_WANTED };
-        let mut spent = 0;
-        for number in 1.. {
-            // Without any failure nothing can be verified, which is worth more runs.
-            let budget = subject.shrink_budget / if measured.failures == 0 { 4 } else { 8 };
-            if spent >= budget || measured.failures >= wanted || is_cancelled() {
-                break;
+        let wanted = match original.symptom() {
+            // Each such run waits for a timeout in real time.
+            Symptom::Hang => 2,
+            _ if subject.reuses_work() => FAILURES_OF_HOSTS,
+            _ => FAILURES_WANTED,
+        };
+        let sample = |mut measured: Self, numbers: RangeInclusive<u32>| {
+            let neighbours = measured.neighbours(settings);
+            let mut spent = 0;
+            for number in numbers {
+                if spent >= subject.shrink_budget / 10 || measured.failures >= wanted || is_cancelled() {
+                    break;
+                }
+                let (ending, cost) = measured.run(subject, &neighbours, number, &original, is_cancelled);
+                spent += cost;
+                let fails = matches!(&ending, Ending::Fails(_, report) if fails_like(report, &original));
+                measured.failures += u32::from(fails);
+                measured.runs += u32::from(!matches!(ending, Ending::Misses));
             }
-            let (ending, cost) = measured.run(subject, &neighbours, number, &original, is_cancelled);
-            spent += cost;
-            let fails = matches!(&ending, Ending::Fails(_, report) if fails_like(report, &original));
-            measured.failures += u32::from(fails);
-            measured.runs += u32::from(!matches!(ending, Ending::Misses));
+            measured
+        };
+        let mut probes = Vec::<Self>::new();
+        for latency in latencies(latency, &listened.latency) {
+            if probes.last().is_none_or(|probe| 4 * probe.failures < wanted) {
+                probes.push(sample(Self { latency, ..listened.clone() }, 1..=PROBE_RUNS));
+            }
         }
-        Some(measured)
+        let best = probes.into_iter().rev().max_by_key(|probe| probe.failures)?;
+        Some(sample(best, PROBE_RUNS + 1..=RUNS_MAX))
     }
 
     pub(crate) fn neighbours(&self, settings: &Settings) -> Neighbours {
