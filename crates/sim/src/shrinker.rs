@@ -208,7 +208,7 @@ impl Shrinker<'_> {
         self.repeat_steps();
         let is_minimal = !self.is_exhausted();
         self.budget = self.search.subject.shrink_budget;
-        let Tally { faults, operations } = Tally::of(&self.best.plan);
+        let Tally { faults, operations, .. } = Tally::of(&self.best.plan);
         if faults + operations > FEW_ENTRIES {
             self.remove_unlikely(is_minimal);
         }

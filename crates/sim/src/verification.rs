@@ -196,7 +196,7 @@ impl fmt::Display for Verification {
                 Ok(())
             }
             Status::Fixed => {
-                write!(f, "fixed, with {percent} % confidence: {passed}, where {failures} of {tried} failed")
+                write!(f, "fixed, with {percent} % confidence: {passed}; with the bug, {failures} of {tried} failed")
             }
             Status::CannotTell if runs == 0 => {
                 f.write_str("cannot tell: the time was up before any other timing was tried")

@@ -22,8 +22,8 @@ fn a_story_tells_a_failed_sync_and_a_crash_before_later_stalls() {
     write(folder.path(), CARELESS, &loss_among_stalls());
     let output = rumormill(folder.path(), "run t.star --no-record --steps").expect(1).out;
     let story = output.split_once("What happened").unwrap().1.split_once("Left out:").unwrap().0;
-    assert!(story.contains("fails once before fsync data") && story.contains("db crashes"), "{story}");
-    assert!(output.contains("Cause: at 1.000 s, db crashes."), "{output}");
+    assert!(story.contains("fails once before fsync data") && story.contains("db loses power"), "{story}");
+    assert!(output.contains("Cause: at 1.000 s, db loses power."), "{output}");
 }
 
 #[test]

@@ -34,6 +34,18 @@ pub(super) fn failures(found: &Found) -> impl Iterator<Item = &Failure> {
     found.failure.iter().chain(&found.further)
 }
 
+/// Returns `no_panic/db.py` for `no_panic/db.py:17`.
+fn without_line(name: &str) -> &str {
+    let file = name.trim_end_matches(|it: char| it.is_ascii_digit() || it == ':');
+    if name[file.len()..].starts_with(':') { file } else { name }
+}
+
+/// An edit above a failing line changes its number, but not what the failure says.
+fn is_same(old: &Finding, new: &Finding) -> bool {
+    let words = |finding: &Finding| finding.headline.replace(|it: char| it.is_ascii_digit(), "");
+    old.name == new.name || without_line(&old.name) == without_line(&new.name) && words(old) == words(new)
+}
+
 pub(super) fn all(found: &Found, previous: &[Finding], accepted: &[String]) -> Vec<Finding> {
     let known = Vec::from_iter(previous.iter().filter(|finding| finding.trend != Trend::Gone));
     let of_cause = |cause: &Cause| {
@@ -43,18 +55,22 @@ pub(super) fn all(found: &Found, previous: &[Finding], accepted: &[String]) -> V
         let seeds = Vec::from_iter(cause.seeds.iter().map(u64::to_string)).join(", ");
         let text =
             nondeterminism.map_or(format!("no verdict or no shrunk run for the seeds {seeds}"), |it| it.text.clone());
-        Finding {
+        let mut finding = Finding {
             headline: failure.map_or(text.lines().next().unwrap_or_default().into(), |it| it.headline.clone()),
             count: cause.count,
-            trend: if known.iter().any(|finding| finding.name == name) { Trend::Ongoing } else { Trend::New },
-            is_accepted: accepted.contains(&name),
+            trend: Trend::New,
+            is_accepted: accepted.iter().any(|it| *it == name || it == without_line(&name)),
             details: failure.map_or(vec![text], |failure| failure.screen.clone()),
             commands: failure.map(next::of).unwrap_or_default(),
             name,
+        };
+        if known.iter().any(|old| is_same(old, &finding)) {
+            finding.trend = Trend::Ongoing;
         }
+        finding
     };
     let mut findings = Vec::from_iter(found.causes.iter().map(of_cause));
-    let gone = known.into_iter().filter(|old| findings.iter().all(|finding| finding.name != old.name));
+    let gone = known.into_iter().filter(|old| !findings.iter().any(|finding| is_same(old, finding)));
     let gone =
         Vec::from_iter(gone.map(|old| Finding { trend: Trend::Gone, count: 0, is_accepted: false, ..old.clone() }));
     findings.extend(gone);
@@ -116,4 +132,17 @@ pub(super) fn junit(title: &str, found: &Found, findings: &[Finding], doubt: Opt
     let vacuous = super::pass::unchecked(found).into_iter().map(String::from).filter(|name| has_held(&name));
     let vacuous = vacuous.map(|name| label(&name).into()).collect();
     rumormill_trace::junit(&Suite { title, findings, held, vacuous, doubt })
+}
+
+#[test]
+fn a_finding_that_moves_within_its_file_stays_the_same() {
+    let finding = |name: &str, headline: &str| -> Finding {
+        let json =
+            serde_json::json!({"name": name, "headline": headline, "count": 1, "trend": "new", "is_accepted": false});
+        serde_json::from_value(json).unwrap()
+    };
+    let old = finding("no_panic/db.py:17", "peer 2 raised KeyError: 7");
+    assert!(is_same(&old, &finding("no_panic/db.py:18", "peer 3 raised KeyError: 12")));
+    assert!(!is_same(&old, &finding("no_panic/db.py:40", "peer 2 raised IndexError")));
+    assert!(!is_same(&finding("no_error/exit code 1", "a exited"), &finding("no_error/exit code 2", "a exited")));
 }

@@ -25,6 +25,7 @@ const EXTRA_WAIT: u64 = 50_000_000;
 pub(crate) enum Cue {
     Wrote { peer: u32 },
     Sent { peer: u32, to: u32, kind: Cow<'static, str> },
+    Lost { peer: u32 },
     Entered { peer: u32, state: String },
     Reached { peer: u32, point: String },
     Visited { peer: u32, site: String },
@@ -40,6 +41,7 @@ impl Cue {
             Signal::Wrote => Self::Wrote { peer },
             Signal::Entered(state) => Self::Entered { peer, state: state.into() },
             Signal::Reached(point) => Self::Reached { peer, point: point.into() },
+            Signal::Sent(_) if flight.is_none() => Self::Lost { peer },
             Signal::Sent(_) => {
                 let InFlight { to, kind, .. } =
                     flight.filter(|it| ![TCP_CONTROL, TCP_RETRANSMISSION].contains(&it.kind))?;
@@ -56,7 +58,7 @@ impl Cue {
     /// Whether two are the same but for their peers and ids.
     fn is_like(&self, other: &Self) -> bool {
         match (self, other) {
-            (Self::Wrote { .. }, Self::Wrote { .. }) => true,
+            (Self::Wrote { .. }, Self::Wrote { .. }) | (Self::Lost { .. }, Self::Lost { .. }) => true,
             (Self::Sent { kind: ours, .. }, Self::Sent { kind: theirs, .. }) => ours == theirs,
             (Self::Entered { state: ours, .. }, Self::Entered { state: theirs, .. })
             | (Self::Reached { point: ours, .. }, Self::Reached { point: theirs, .. })
@@ -73,6 +75,9 @@ impl Cue {
             fault.peers().get(place).is_some_and(|peers| peers.resolve(settings.seed, settings.peers).contains(peer))
         };
         match (fault, self) {
+            // An outage must last until it has done its harm.
+            (_, Self::Lost { .. }) => is_recovery(fault),
+            _ if is_recovery(fault) => false,
             (Fault::Intercept { messages, .. }, Self::Sent { peer, to, kind }) => {
                 names(0, peer) && names(1, to) && messages.kind.as_ref().is_none_or(|wanted| wanted == kind)
             }
@@ -95,15 +100,15 @@ pub(crate) struct Tie {
 }
 
 impl Tie {
-    /// Ties an entry to the last cue since `since` that concerns it. Recoveries keep their distance from their faults.
+    /// Ties an entry to the last cue since `since` that concerns it.
     pub(crate) fn of(Timed { at, fault }: &Timed, since: u64, heard: &Heard, settings: &Settings) -> Option<Self> {
         let [first, end] = [since, nanos(*at)].map(|time| heard.partition_point(|(when, _)| *when < time));
-        let between = heard.get(first..end).filter(|_| !is_recovery(fault) && !fault.is_scaffolding())?;
+        let between = heard.get(first..end).filter(|_| !fault.is_scaffolding())?;
         let is_struck = |cue: &Cue| {
             let strikes_there = |timed: &Timed| matches!((&timed.fault, cue), (Fault::Strike { site, .. }, Cue::Visited { site: visited, .. }) if site == visited);
             settings.plan.faults.iter().any(strikes_there)
         };
-        let strike = between.iter().rfind(|(_, cue)| matches!(cue, Cue::Visited { .. }) && is_struck(cue));
+        let strike = between.iter().rfind(|(_, cue)| !is_recovery(fault) && is_struck(cue));
         let (time, cue) = strike.or_else(|| between.iter().rfind(|(_, cue)| cue.concerns(fault, settings)))?;
         // These wait for their message or site, which may come sooner in another run.
         let is_a_trap = fault.waits_for_a_visit() || matches!(fault, Fault::Intercept { .. });
@@ -219,4 +224,14 @@ fn a_crash_keeps_its_distance_from_the_reply_before_it() {
     assert_eq!(follower.due(), Some(1_134), "without the reply, it waits for all its slack");
     follower.hear(1_070, &reply);
     assert_eq!((follower.due(), follower.missing), (Some(1_072), vec![]));
+}
+
+#[test]
+fn a_partition_lasts_until_it_has_lost_its_message() {
+    let heal = Timed { at: Duration::from_nanos(52), fault: Fault::Heal };
+    let heard = vec![(50, Cue::Lost { peer: 2 }), (51, Cue::Wrote { peer: 1 })];
+    let tie = Tie::of(&heal, 2, &heard, &Settings::new(1, 2));
+    let mut follower = Follower::new(vec![Pending { fault: heal.fault, gap: 50, tie }], 2, 100, Vec::new());
+    follower.hear(60, &Cue::Lost { peer: 2 });
+    assert_eq!(follower.due(), Some(62));
 }

@@ -202,6 +202,13 @@ impl Cause {
                 time(&high),
                 count(&high)
             ),
+            _ if let Some(last) = self.curve.last() => {
+                format!(
+                    "No cause was found. Of the runs that branch off as late as {}, {} fail.",
+                    time(last),
+                    count(last)
+                )
+            }
             _ => "The cause was not measured: the run is too long for that, or the time was up.".into(),
         }
     }

@@ -55,8 +55,8 @@ pub(super) struct Facts {
     /// Each call of a client, by its id: the client, the time of the call, and that of its reply.
     pub calls: BTreeMap<u64, (u32, u64, Option<u64>)>,
     cited: BTreeSet<u64>,
-    /// The clients' writes of registers that are not cited.
-    other_writes: BTreeMap<u64, Operation>,
+    /// The clients' calls that are neither cited nor reads.
+    pub other_writes: BTreeMap<u64, Operation>,
 }
 
 impl Facts {
@@ -103,7 +103,7 @@ impl Facts {
         let operation = || Operation { id, text: text.into(), invoked, reply: None, owner };
         if is_new && self.cited.contains(&id) {
             self.operations.insert(id, operation());
-        } else if is_new && !self.cited.is_empty() && owner.is_none() && is_write(text) {
+        } else if is_new && !self.cited.is_empty() && owner.is_none() && !calls::is_read(text) {
             self.other_writes.insert(id, operation());
         }
     }
@@ -114,8 +114,7 @@ impl Facts {
         let reply = read.reply.as_ref().filter(|reply| reply.is_success && calls::is_read(&read.text))?;
         let has_failed =
             |write: &Operation| write.reply.as_ref().is_some_and(|reply| success_of(&reply.text) == Some(false));
-        let writes =
-            self.operations.values().filter(|operation| is_write(&operation.text)).chain(self.other_writes.values());
+        let writes = self.operations.values().chain(self.other_writes.values()).filter(|it| is_write(&it.text));
         let of_value = writes.filter(|write| value_in(&write.text) == value_in(&reply.text));
         let possible = of_value.filter(|write| write.invoked <= reply.time && !has_failed(write));
         possible.max_by_key(|write| write.invoked).filter(|write| !self.cited.contains(&write.id))

@@ -91,15 +91,16 @@ pub(super) fn tell(
         story.add_output();
         story.add_commands();
     }
-    // Without clients' calls, what machines say to each other is all that there is.
-    if !has_machines || run.facts.calls.is_empty() && story.events.len() < STEPS_MAX / 2 {
+    // Without cited calls, what machines say to each other is all that there is.
+    if !has_machines || run.facts.operations.is_empty() && story.events.len() < STEPS_MAX / 2 {
         story.add_steps(steps);
     }
     explanation.headline = wording::headline(&explainer.report, &run.facts.names, &story.system());
     explanation.curve.clone_from(&cause.curve);
     explanation.cause = cause.step().map(|step| step.event);
     explanation.turning_point = vec![cause.describe(cause.step().map(|step| story.clause(&step)))];
-    story.events.sort_by_key(|event| event.time);
+    // A reply ends its instant.
+    story.events.sort_by_key(|event| (event.time, event.text.starts_with('#')));
     explanation.events = story.events;
     if (has_machines || !run.facts.operations.is_empty()) && !explanation.events.is_empty() {
         let omitted = (!story.omitted.is_empty()).then(|| format!("{:12}Left out: {}.", "", story.omitted.join(", ")));
@@ -156,7 +157,7 @@ impl<'a> Story<'a> {
         let clients = BTreeSet::from_iter(self.run.facts.calls.values().map(|(client, ..)| *client));
         let is_client = |(peer, name): &(u64, &str)| clients.contains(&(*peer as u32)) || name.starts_with("client");
         match Vec::from_iter(self.run.facts.names.iter().filter(|host| !is_client(host)))[..] {
-            [(_, name)] if self.explainer.subject.hides_idle_steps && !clients.is_empty() => name.into(),
+            [(peer, name)] if self.involved.contains(&(peer as u32)) && !clients.is_empty() => name.into(),
             _ => SERVICE.into(),
         }
     }
@@ -173,7 +174,9 @@ impl<'a> Story<'a> {
             if let Some(details) = self.run.journal.details.get(&step.id).filter(|it| it.payload.is_some()) {
                 told.input = details.payload().into();
             }
-            let text = wording::step(&told, names);
+            let mut text = wording::step(&told, names);
+            // The violation has the traceback.
+            text.truncate(text.find(": Traceback").unwrap_or(text.len()));
             // A machine's timer is its kernel's.
             let woken = text.strip_prefix("timer fires;").filter(|_| self.explainer.subject.hides_idle_steps);
             return (step.peer, woken.map(|effects| format!("wakes up;{effects}")).unwrap_or(text));
@@ -186,10 +189,15 @@ impl<'a> Story<'a> {
         let has_lost =
             |loss: &Loss| loss.peer == peer && loss.written < Some(step.time + 1) && step.time <= loss.booted;
         match text.strip_prefix(&format!("{name} ")).or_else(|| text.strip_prefix(&format!("at {name}, "))) {
-            Some(_) if matches!(fault, Fault::Crash { .. }) && self.losses().any(has_lost) => {
+            Some(_)
+                if matches!(fault, Fault::Crash { .. })
+                    && (self.explainer.subject.hides_idle_steps || self.losses().any(has_lost)) =>
+            {
                 (peer, "loses power".into())
             }
-            Some(rest) if fault.waits_for_a_visit() => (peer, format!("is struck: {}", rest.replace(" /host/", " "))),
+            Some(rest) if fault.waits_for_a_visit() => {
+                (peer, format!("gets a fault: {}", rest.replace(" /host/", " ")))
+            }
             Some(rest) => (peer, rest.into()),
             None => (0, text),
         }
@@ -231,7 +239,7 @@ impl<'a> Story<'a> {
             });
             match details {
                 _ if Some(step.id) == last || Some(step.id) == cause => rank::ESSENTIAL,
-                _ if removes || cause.is_some() && step.origin == cause => rank::LEAD,
+                _ if removes || self.sends_in_vain(step) || cause.is_some() && step.origin == cause => rank::LEAD,
                 Some(details) if !details.only_sends() => rank::DETAIL,
                 _ => rank::BACKGROUND,
             }
@@ -243,6 +251,13 @@ impl<'a> Story<'a> {
         for (place, (rank, step)) in (0..).zip(ranked.into_iter().take(STEPS_MAX)) {
             self.add_step(step, if rank <= rank::LEAD { rank } else { rank + place });
         }
+    }
+
+    /// Whether a step that changes its peer sends a message that is lost. A heartbeat's loss says little.
+    fn sends_in_vain(&self, step: &Step) -> bool {
+        let journal = &self.run.journal;
+        journal.details.get(&step.id).is_some_and(|details| !details.only_sends())
+            && journal.sends.values().any(|sent| sent.origin == Some(step.id) && sent.loss.is_some())
     }
 
     fn omit(&mut self, count: usize, noun: &str) {
@@ -389,19 +404,22 @@ impl<'a> Story<'a> {
         self.omit(skipped, "cited operation");
         let cited = facts.operations.values().skip(skipped);
         let sources = cited.clone().filter_map(|read| facts.source_of(read));
-        for operation in
-            BTreeMap::from_iter(cited.chain(sources).map(|operation| (operation.id, operation))).into_values()
-        {
+        let mut ranked = BTreeMap::from_iter(cited.chain(sources).map(|it| (it.id, (it, rank::ESSENTIAL))));
+        // A wrong count cites only its read. After shrinking, a few other calls are likely to matter too.
+        for other in facts.other_writes.values().filter(|_| facts.other_writes.len() <= OPERATIONS_MAX) {
+            ranked.entry(other.id).or_insert((other, rank::DETAIL));
+        }
+        for (operation, rank) in ranked.into_values() {
             let call = format!("#{} {}", operation.id, shorten_to(&wording::operation(&operation.text), QUOTE_MAX));
             let Some(reply) = &operation.reply else {
                 let client = operation.owner.or(facts.calls.get(&operation.id).map(|(client, ..)| *client));
-                self.add(operation.invoked, client.unwrap_or(0), rank::ESSENTIAL, format!("{call}: no reply"));
+                self.add(operation.invoked, client.unwrap_or(0), rank, format!("{call}: no reply"));
                 continue;
             };
             let result = shorten_to(&wording::reply(&operation.text, &reply.text), QUOTE_MAX);
             let text = format!("{call}: {result} (called at {})", seconds(operation.invoked));
-            self.add(reply.time, reply.peer, rank::ESSENTIAL, text);
-            if self.explainer.subject.hides_idle_steps {
+            self.add(reply.time, reply.peer, rank, text);
+            if self.explainer.subject.hides_idle_steps && rank == rank::ESSENTIAL {
                 self.add_exchanges(operation);
             }
         }
@@ -432,6 +450,10 @@ impl<'a> Story<'a> {
     fn add_exchange(&mut self, id: u64, Exchange { requests, answer }: &Exchange<'_>, is_last: bool) {
         let Step { time, peer, .. } = *requests[0];
         self.involved.insert(peer);
+        // A hang has an event of its own.
+        if answer.is_none() && self.explainer.never_recovers() {
+            return;
+        }
         let answer = answer.and_then(|answer| self.quoted(&[answer])).map(|text| format!(", and answers {text}"));
         let request = self.quoted(requests);
         let (rank, part) = if is_last { (rank::DETAIL, "last exchange of") } else { (rank::BACKGROUND, "for") };

@@ -32,8 +32,7 @@ pub(super) fn headline(report: &Report, names: &Names, system: &str) -> String {
         };
     };
     let who = (violation.peer > 0).then(|| names.of(violation.peer));
-    let exception =
-        text.strip_prefix("Traceback").and_then(|rest| rest.lines().skip(1).find(|it| !it.starts_with(' ')));
+    let exception = exception_in(&text).filter(|_| violation.property == "no_panic");
     match report.symptom() {
         _ if let Some((who, exception)) = who.as_ref().zip(exception) => format!("{who} raised {exception}"),
         Symptom::Anomaly { kind, .. } if let Some(words) = plain_words(kind) => format!("{system} {words}"),
@@ -47,6 +46,13 @@ pub(super) fn headline(report: &Report, names: &Names, system: &str) -> String {
             None => own_words.into(),
         },
     }
+}
+
+/// Returns the line of Python's last traceback that follows its frames.
+fn exception_in(text: &str) -> Option<&str> {
+    let indent = |line: &str| line.len() - line.trim_start().len();
+    let start = text.lines().enumerate().filter(|(_, line)| line.trim_start().starts_with("Traceback")).last()?;
+    text.lines().skip(start.0 + 1).find(|line| indent(line) <= indent(start.1)).map(str::trim)
 }
 
 fn value(json: &Value) -> String {
@@ -152,7 +158,7 @@ pub(super) fn step(step: &Step, names: &Names) -> String {
     let is_told = |effect: &&String| match effect.split(' ').next() {
         Some("writes" | "deletes" | "becomes") => !has_views,
         // A message that matters is told when it arrives.
-        Some("sends" | "sets" | "cancels") => step.changes.is_empty(),
+        Some("sends") => step.changes.is_empty() || effect.contains("(lost"),
         _ => true,
     };
     let effects = step.effects.iter().filter(is_told);

@@ -54,6 +54,8 @@ pub struct Tally {
     pub faults: usize,
     /// The clients' calls and other requests, without the final reads.
     pub operations: usize,
+    /// Whether the clients make further calls after the last fault.
+    pub has_final_reads: bool,
 }
 
 impl Tally {
@@ -64,13 +66,18 @@ impl Tally {
         Self {
             faults: count(|fault| !is_input(fault) && !is_recovery(fault) && *fault != Fault::DropInFlight),
             operations: count(|fault| matches!(fault, Fault::Request { .. })),
+            has_final_reads: plan.final_reads().is_some(),
         }
     }
 }
 
 impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} and {}", counted(self.faults, "fault"), counted(self.operations, "operation"))
+        let operations = match self.operations {
+            0 if self.has_final_reads => "the final operations".into(),
+            count => counted(count, "operation"),
+        };
+        write!(f, "{} and {operations}", counted(self.faults, "fault"))
     }
 }
 

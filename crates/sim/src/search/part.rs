@@ -73,8 +73,17 @@ impl Cause {
     /// Returns a name that stays the same from one search to the next, such as `valid_history/lost`.
     #[must_use]
     pub fn name(&self) -> String {
-        let location = self.location.as_ref().map(|location| format!("/{}", location.trim_matches('"')));
-        let location = location.unwrap_or_default();
+        // An absolute path differs between machines.
+        let short = |location: &str| {
+            location
+                .rsplit('/')
+                .next()
+                .filter(|_| location.starts_with('/'))
+                .unwrap_or(location)
+                .trim_matches('"')
+                .to_string()
+        };
+        let location = self.location.as_deref().map(|location| format!("/{}", short(location))).unwrap_or_default();
         format!("{}{location}", label(&self.cause))
     }
 
