@@ -184,9 +184,9 @@ async function stressed(lab) {
   await holds("the truncating message is selected, stressed and labelled", async () => {
     return page.isVisible(`.decisive[aria-current][data-event="${event}"] text`);
   });
-  await holds("the diagram has the fault that the turning point names", async () => {
-    const fault = await page.textContent(".turning-fault title");
-    return (await page.textContent(".turning-point")).includes(fault);
+  await holds("the curve jumps at the time of the cause", async () => {
+    const time = await page.textContent(".curve .jump text");
+    return (await page.textContent(".turning-point")).includes(time);
   });
 }
 

@@ -17,6 +17,9 @@ const TEXT_MAX: usize = 500;
 /// The maximum number of bytes shown of a byte string.
 const BYTES_MAX: usize = 64;
 
+/// With its feature `arbitrary_precision`, `serde_json` passes a number as a struct of this name.
+const JSON_NUMBER: &str = "$serde_json::private::Number";
+
 /// Converts a value to a tree. If serialization fails, the tree is a leaf with the error.
 pub fn tree<T: Serialize + ?Sized>(value: &T) -> Tree {
     let mut seen = Seen::default();
@@ -124,6 +127,9 @@ impl Compound<'_> {
 
     fn tree(self) -> Tree {
         match self.shape {
+            Shape::Fields if let (JSON_NUMBER, [(_, digits)]) = (&*self.name, &*self.entries) => {
+                Tree::leaf(digits.line().trim_matches('"'))
+            }
             Shape::Fields => Tree::Struct { name: self.name, fields: self.entries },
             Shape::Map => Tree::Map { entries: self.entries, more: self.more },
             Shape::List => match self.bytes.filter(|bytes| !bytes.is_empty()) {
@@ -345,6 +351,11 @@ impl ser::SerializeMap for Compound<'_> {
 #[cfg(test)]
 mod tests {
     use super::tree;
+
+    #[test]
+    fn a_number_of_json_is_a_leaf() {
+        assert_eq!(tree(&serde_json::json!([3, "4", -0.5])).to_string(), r#"[3, "4", -0.5]"#);
+    }
 
     #[test]
     fn a_list_becomes_one_leaf_only_if_all_its_items_are_bytes() {

@@ -23,8 +23,8 @@ const PEER_ROW: f64 = 30.0;
 const TICK_GAP: f64 = 80.0;
 const LABEL_MAX: f64 = 300.0;
 
-/// The label of the fault without which the run passes, and the height of its row above the peers.
-const TURNING_LABEL: &str = "turning point";
+/// The label of the fault that is the cause, and the height of its row above the peers.
+const TURNING_LABEL: &str = "cause";
 const TURNING_ROW: f64 = 14.0;
 
 /// The distance between a label and the end of its message, if it is not centred there.
@@ -148,7 +148,7 @@ impl<'a> Diagram<'a> {
         faults.filter(move |fault| turning.is_none_or(|it| it.id != fault.id)).chain(turning)
     }
 
-    /// Draws each fault as a line across all peers, and labels the turning point.
+    /// Draws each fault as a line across all peers, and labels the cause.
     fn fault_lines(&self, f: &mut fmt::Formatter<'_>, bottom: f64) -> fmt::Result {
         let top = self.lanes_top();
         for fault in self.faults() {

@@ -4,7 +4,7 @@ use std::fmt;
 
 use rumormill_core::explanation::{Explanation, Highlight, Share};
 
-use super::format_time;
+use super::{explanation, format_time};
 use crate::export::xml;
 
 /// The curve's size, and the room for its labels, in the units of its picture.
@@ -17,7 +17,7 @@ const BOTTOM: f64 = 22.0;
 /// More moments than this get a label only at the ends and at the jump.
 const LABELS_MAX: usize = 8;
 
-/// Events of a higher rank are folded away.
+/// Events of a higher rank are left to the list of steps.
 const RANK_SHOWN: u8 = 6;
 
 pub(super) fn headline(f: &mut fmt::Formatter<'_>, story: &Explanation) -> fmt::Result {
@@ -28,6 +28,10 @@ pub(super) fn headline(f: &mut fmt::Formatter<'_>, story: &Explanation) -> fmt::
 }
 
 pub(super) fn events(f: &mut fmt::Formatter<'_>, story: &Explanation) -> fmt::Result {
+    // Release 0.1.3 has stored only lines.
+    if story.events.is_empty() {
+        return explanation::lines(f, &story.story);
+    }
     f.write_str(r#"<table class="highlights">"#)?;
     for Highlight { time, who, text, rank, .. } in story.events.iter().filter(|event| event.rank <= RANK_SHOWN) {
         let class = if *rank == 0 { r#" class="essential""# } else { "" };

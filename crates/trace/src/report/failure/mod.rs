@@ -114,12 +114,11 @@ fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Opt
         f.write_str("<section class=\"failure\">")?;
         story.iter().try_for_each(|story| lead::headline(f, story))?;
         heading(f, violation, evidence)?;
-        match story {
-            Some(story) if !story.events.is_empty() => lead::events(f, story)?,
-            // Release 0.1.3 has stored only lines.
-            _ => story.iter().try_for_each(|story| explanation::lines(f, &story.story))?,
-        }
-        story.iter().try_for_each(|story| explanation::turning_point(f, story).and_then(|()| lead::curve(f, story)))?;
+        // Events lead where there are hosts or clients. A bare protocol is better told by its pictures.
+        let told = story.filter(|story| !story.story.is_empty());
+        told.iter().try_for_each(|story| lead::events(f, story))?;
+        story.iter().try_for_each(|story| explanation::turning_point(f, story))?;
+        told.iter().try_for_each(|story| lead::curve(f, story))?;
         views.logs(f)?;
         views.quotes(f, story.map_or(&[], |story| &story.steps))?;
         if let Some(diagram) = Diagram::new(evidence) {
@@ -135,6 +134,7 @@ fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Opt
             .try_for_each(|story| explanation::overview(f, story))?;
         story.iter().try_for_each(|story| explanation::lines(f, &story.cycle))?;
         views.tables(f)?;
+        story.iter().filter(|_| told.is_none()).try_for_each(|story| lead::curve(f, story))?;
         match story {
             Some(story) => {
                 explanation::steps(f, story, evidence.focus.as_ref()).and_then(|()| explanation::states(f, story))?
