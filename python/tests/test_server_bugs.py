@@ -36,7 +36,7 @@ if os.environ.get("BROKEN") and seed <= 2:
     print("shrinking it; until then it is saved as saved.star", file=sys.stderr)
     report["failure"] = dict(
         seed=seed, violation=violation(seed), branched_at_s=None, file="saved.star",
-        was={"faults": 9}, now={"faults": 2}, minimal=True, explanation=["why"],
+        was={"faults": 9}, tally={"faults": 2, "operations": 3}, minimal=True, explanation=["why"],
     )
 else:
     child = subprocess.Popen([sys.executable, "-c", "import time\nwhile time.process_time() < 5: pass"])

@@ -90,7 +90,7 @@ fn successes_before_the_first_restart_are_no_pass() {
         .expect_stdout(&[counted, "Add final_reads()"]);
     let faults = format!("faults = [{faults}, at('0s', final_reads())]");
     explore(&body, &faults, &[]).expect(1).expect_stdout(&["the service never recovered"]);
-    explore(&body, &format!("{faults}, allow = ['no-recovery']"), &[]).expect(0).expect_stdout(&[counted]);
+    explore(&body, &format!("{faults}, allow = ['no-recovery']"), &["--verbose"]).expect(0).expect_stdout(&[counted]);
 }
 
 #[test]

@@ -16,7 +16,7 @@ fn holds(name: &str, seeds: u32) {
 fn finds(name: &str, bug: &str, property: &str) {
     let bug = format!("bug={bug}");
     let output = run(folder().path(), ["explore", name, "--seeds", "1..500", "--set", &bug]).expect(1);
-    assert!(output.out.contains(&format!("{property} at ")), "{}", output.out);
+    assert!(output.out.contains(&format!("{property} was violated")), "{}", output.out);
 }
 
 macro_rules! examples {
@@ -75,7 +75,7 @@ fn injected_folder_sync_housekeeping_bugs_are_found() {
     ] {
         let arguments = ["explore", "folder-sync", "--seeds=1..500", "--nemesis=0s", "--event", event, "--bug", bug];
         let output = run(folder().path(), arguments).expect(1);
-        assert!(output.out.contains(&format!("{property} at ")), "{event}, {bug}: {}", output.out);
+        assert!(output.out.contains(&format!("{property} was violated")), "{event}, {bug}: {}", output.out);
     }
 }
 

@@ -200,7 +200,7 @@ fn seed_flag_selects_one_seed_unless_a_parameter_shadows_it() {
     explore().expect_stdout(&["(seed 5;", "ValueError: None"]);
     let file = folder.path().join("experiments/e.star");
     fs::write(&file, fs::read_to_string(&file).unwrap().replace("'step'", "'seed'")).unwrap();
-    explore().expect_stdout(&["seed 1: ", "ValueError: 5"]);
+    explore().expect_stdout(&["(seed 1;", "ValueError: 5"]);
 }
 
 /// A protocol that uses timers, randomness, the disk and its parameters.

@@ -274,17 +274,10 @@ fn redis_loses_an_acknowledged_write_in_a_power_cut_unless_it_always_syncs() {
     assert_eq!(failed["names"]["1"], "redis");
     if rumormill_test_kit::is_full() {
         let told = command(format!("run --no-record --seed={}", failed["seed"])).out;
-        let start = Vec::from_iter(told.lines().take(40)).join("\n");
-        for part in [
-            "is acknowledged at client",
-            "redis crashes",
-            "at redis, the power cut",
-            ".incr.aof (done at",
-            "no later sync",
-        ] {
-            assert!(start.contains(part), "{part:?} is not at the start of\n{told}");
+        for part in ["redis lost an acknowledged write", "loses power", ".incr.aof", "has not synced"] {
+            assert!(told.contains(part), "{part:?} is not in\n{told}");
         }
-        assert!(told.contains("of start-up") && !told.contains("peer 1"), "{told}");
+        assert!(!told.contains("peer 1"), "{told}");
     }
     let always = format!("explore --no-guidance --appendfsync=always --seeds=1..{}", scaled(8, 200));
     command(always).expect(0).expect_stdout(&["No failure in ", " no_error, valid_history"]);

@@ -39,7 +39,7 @@ fn a_crash_runs_a_job_twice_unless_fixed(example: &str, duration: &str) {
 #[test]
 fn the_small_queue_passes_once_it_is_fixed() {
     let explore =
-        "explore compose.yaml --threads 1 --table=false --duration 1s --power-cuts --no-guidance --seeds 1..2";
+        "explore compose.yaml --threads 1 --table=false --duration 1s --power-cuts --no-guidance --seeds 1..4";
     as_ordinary_user(&copy_of("small"), ("FIXED", "1"), explore).expect(0);
 }
 

@@ -52,7 +52,7 @@ fn a_failing_row_heads_the_failure_and_its_command_replays_it() {
     assert_eq!(page.matches("<span>never recovers</span>").count(), 5);
     assert_eq!(page.matches("--seed 7 --fault").count(), page.matches("</summary></details></th>").count());
     assert!(page.contains("<h1>my &lt;app&gt;.yaml") && !page.contains("<app>"));
-    assert!(page.contains("A property was violated."), "the failing run is missing");
+    assert!(page.contains("<b>Failed:</b> api never recovered"), "the failing run is missing");
 }
 
 #[test]

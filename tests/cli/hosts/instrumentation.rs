@@ -18,6 +18,9 @@ fn log_with_breakpoint(folder: &Path, deed: &str) -> Log {
 
 #[test]
 fn a_program_reads_copies_and_patches_its_code_and_its_clocks_agree() {
+    if rumormill_test_kit::skips_without_protection_keys() {
+        return;
+    }
     let folder = folder();
     compile(folder.path(), "own", include_str!("instrumentation.c"));
     log_with_breakpoint(folder.path(), "nothing").assert_seconds("done", &[11]);

@@ -72,6 +72,9 @@ fn a_server_crashes_again_while_it_catches_up_after_an_outage() {
 
 #[test]
 fn a_nemesis_stalls_a_thread_between_two_system_calls() {
+    if rumormill_test_kit::skips_without_protection_keys() {
+        return;
+    }
     let plan = find("increment", r#"at("0s", nemesis("1s", kinds = ["pause"], settle = "20ms"))"#, UNGUIDED);
     assert_eq!(plan.matches("strike(").count(), 1, "{plan}");
     assert!(plan.contains("before the function ") && plan.contains(r#" of strikes", "stall""#), "{plan}");

@@ -116,7 +116,7 @@ fn a_python_file_draws_operations_and_checks_their_history() {
     let correct = simulate(folder.path(), "tickets.py", "items.append(value); return sum(items)");
     correct.expect(0).expect_stdout(&["check_order"]);
     simulate(folder.path(), "tickets.py", "items.append(value % 3); return sum(items)").expect(1);
-    rumormill(folder.path(), "explore t.star").expect(1).expect_stdout(&["check_order at", "take 3 →"]);
+    rumormill(folder.path(), "explore t.star").expect(1).expect_stdout(&["check_order was violated", "take 3 →"]);
     assert!(!folder.path().join("tickets.py.real").exists());
 }
 

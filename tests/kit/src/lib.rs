@@ -36,9 +36,21 @@ pub fn installed(path: &str) -> PathBuf {
     path
 }
 
+/// Returns whether the processor lacks protection keys, and then marks the calling test as skipped.
+#[must_use]
+pub fn skips_without_protection_keys() -> bool {
+    let features = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
+    let lacks_them = !features.split_whitespace().any(|feature| feature == "ospke");
+    if lacks_them {
+        skip("the processor has no protection keys");
+    }
+    lacks_them
+}
+
 /// Marks the calling test as skipped in the `cargo xtask test` report. The caller should then return.
 ///
-/// This is only for other people's files, which no package has. A test whose tool is missing fails.
+/// This is only for what no package has: other people's files, and a processor's features. A test whose tool is missing
+/// fails.
 pub fn skip(reason: &str) {
     let line = format!("{}\t{reason}\n", std::thread::current().name().unwrap_or("unnamed test"));
     eprint!("skipped: {line}");

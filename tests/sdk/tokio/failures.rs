@@ -32,7 +32,7 @@ fn a_panic_in_a_task_fails_the_run_even_with_another_panic_hook() {
     for fails in [fails, shared::fails] {
         let parts = ["seed 7", "no_error", "violated at 1", "it panicked at tests/sdk/tokio/failures.rs:", ": lost"];
         fails(&parts, |cluster| later(cluster, spawn_a_panic));
-        fails(&["no_error", "it panicked; its own panic hook", "\n  hooked"], |cluster| {
+        fails(&["no_error", "it panicked; its own panic hook", "hooked"], |cluster| {
             later(cluster, || {
                 std::panic::set_hook(Box::new(|_| eprintln!("hooked")));
                 spawn_a_panic()

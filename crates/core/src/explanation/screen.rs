@@ -69,6 +69,17 @@ pub fn fit(text: &str, width: usize, lines_max: usize) -> Vec<String> {
     lines
 }
 
+/// Like [`fit`], but first leaves out whole clauses between the first and the last.
+fn fit_clauses(text: &str, width: usize, lines_max: usize) -> Vec<String> {
+    let clauses = Vec::from_iter(text.split("; "));
+    let Some((last, leading)) = clauses.split_last() else { return Vec::new() };
+    let with_last = (1..leading.len()).rev().map(|kept| format!("{}; …; {last}", leading[..kept].join("; ")));
+    let only_first = leading.first().map(|first| format!("{first}; …"));
+    let mut versions = [text.to_string()].into_iter().chain(with_last).chain(only_first);
+    let fitting = versions.find(|version| wrap(version, width).len() <= lines_max);
+    fit(fitting.as_deref().unwrap_or(text), width, lines_max)
+}
+
 /// Returns the first line of a violation's text, and the end of the log or traceback that it quotes.
 fn excerpt(text: &str) -> Vec<String> {
     let lines = Vec::from_iter(text.lines().filter(|line| !line.trim().is_empty()));
@@ -113,7 +124,7 @@ impl Explanation {
             let who = String::from_iter(who.chars().take(2 * NAME_WIDTH_MAX));
             let head = format!("{:>8.3} s  {who:name_width$}  ", time.as_secs_f64());
             let indent = " ".repeat(head.chars().count());
-            let texts = fit(text, WIDTH - indent.len(), EVENT_LINES.min(room));
+            let texts = fit_clauses(text, WIDTH - indent.len(), EVENT_LINES.min(room));
             room -= texts.len();
             let heads = [&head].into_iter().chain(std::iter::repeat(&indent));
             shown.insert(index, Vec::from_iter(heads.zip(texts).map(|(head, text)| format!("{head}{text}"))));
@@ -133,4 +144,11 @@ fn any_failure_fits_its_screen_and_keeps_what_matters_most() {
     assert_eq!(lines.len(), 20, "{lines:#?}");
     assert!(lines.iter().all(|line| line.chars().count() <= WIDTH), "{lines:#?}");
     assert!(lines.concat().contains("rank 0 ") && !lines.concat().contains("rank 3 "), "{lines:#?}");
+}
+
+#[test]
+fn a_long_event_loses_whole_clauses() {
+    let text = "gets Vote; term: 1 → 2; votes: 0 → 1; becomes leader";
+    assert_eq!(fit_clauses(text, 45, 1), ["gets Vote; term: 1 → 2; …; becomes leader"]);
+    assert_eq!(fit_clauses(text, 20, 1), ["gets Vote; …"]);
 }

@@ -16,6 +16,9 @@ use crate::Report;
 const INPUT_MAX: usize = 90;
 const RESULTS_MAX: usize = 4;
 
+/// What a machine does if its program gets no input.
+pub(super) const WAKES_UP: &str = "wakes up";
+
 /// A log line has its time among so many first words.
 const STAMP_WORDS_MAX: usize = 5;
 const MONTHS: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec";
@@ -167,6 +170,20 @@ pub(super) fn step(step: &Step, names: &Names) -> String {
     effects.dedup();
     for result in changes.take(RESULTS_MAX).chain(effects.into_iter().take(RESULTS_MAX)) {
         text += &format!("; {result}");
+    }
+    text
+}
+
+/// Like [`step`], without the workings of TCP. `is_kernels` says that the program knows nothing of the input, such as a
+/// timer or an acknowledgement. What it prints has events of its own, unless the step `has_output`.
+pub(super) fn step_of_machine(mut told: Step, is_kernels: bool, has_output: bool, names: &Names) -> String {
+    told.effects.retain(|effect| has_output || !effect.trim_start_matches("! ").starts_with("note: "));
+    if is_kernels {
+        (told.sent, told.input, told.summary) = (None, String::new(), WAKES_UP.into());
+    }
+    let mut text = step(&told, names).replace("sends TCP data", "sends data");
+    while let Some((start, length)) = text.find(" (TCP ").and_then(|at| Some((at, text[at..].find(')')?))) {
+        text.replace_range(start..=start + length, "");
     }
     text
 }

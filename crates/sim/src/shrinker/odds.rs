@@ -38,12 +38,23 @@ enum Class {
     Reads,
     /// The other calls of one kind.
     Calls(String),
+    /// Partitions and lost messages. A nemesis makes them as often as crashes, but few failures need both.
+    Network,
     Faults(Gravity),
 }
 
 impl Class {
     fn of(fault: &Fault, cited: &BTreeSet<u64>) -> Self {
-        let Fault::Request { text, .. } = fault else { return Self::Faults(Gravity::of(fault)) };
+        let text = match fault {
+            Fault::Request { text, .. } => text,
+            Fault::Partition { .. }
+            | Fault::Cut { .. }
+            | Fault::Link { .. }
+            | Fault::Conditions(_)
+            | Fault::Intercept { .. }
+            | Fault::DropInFlight => return Self::Network,
+            _ => return Self::Faults(Gravity::of(fault)),
+        };
         let operation = calls::operation_of(text);
         match ClientCall::parse(text) {
             Some(call) if cited.contains(&call.id) => Self::Cited,
@@ -58,8 +69,9 @@ impl Class {
             Self::Cited => f64::INFINITY,
             Self::Reads | Self::Faults(Gravity::Jitter) => 0.3,
             Self::Calls(_) => 0.5,
+            Self::Network => 0.7,
             Self::Faults(Gravity::Damage) => 1.0,
-            Self::Faults(Gravity::Outage) => 2.5,
+            Self::Faults(Gravity::Outage) => 2.0,
         }
     }
 }

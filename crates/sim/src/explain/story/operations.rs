@@ -1,0 +1,104 @@
+//! Tells the cited operations, and what their clients have said to the servers.
+
+use std::collections::BTreeMap;
+
+use super::{Story, rank};
+use crate::engine::TypedControl;
+use crate::explain::exchanges::{self, Exchange};
+use crate::explain::facts::Operation;
+use crate::explain::journal::Step;
+use crate::explain::narrate::{seconds, shorten_to};
+use crate::explain::wording;
+
+// How many of each are told.
+const OPERATIONS_MAX: usize = 4;
+const EXCHANGES_MAX: u8 = 8;
+
+/// The maximum number of characters shown of a call, a reply or a message.
+const QUOTE_MAX: usize = 160;
+
+impl Story<'_> {
+    pub(super) fn add_operations(&mut self) {
+        let facts = &self.run.facts;
+        let skipped = facts.operations.len().saturating_sub(OPERATIONS_MAX);
+        self.omit(skipped, "cited operation");
+        let cited = facts.operations.values().skip(skipped);
+        let sources = cited.clone().filter_map(|read| facts.source_of(read));
+        let mut ranked = BTreeMap::from_iter(cited.chain(sources).map(|it| (it.id, (it, rank::ESSENTIAL))));
+        // A wrong count cites only its read. After shrinking, a few other calls are likely to matter too.
+        for other in facts.other_writes.values().filter(|_| facts.other_writes.len() <= OPERATIONS_MAX) {
+            ranked.entry(other.id).or_insert((other, rank::DETAIL));
+        }
+        for (operation, rank) in ranked.into_values() {
+            let call = format!("#{} {}", operation.id, shorten_to(&wording::operation(&operation.text), QUOTE_MAX));
+            let Some(reply) = &operation.reply else {
+                let client = operation.owner.or(facts.calls.get(&operation.id).map(|(client, ..)| *client));
+                self.add(operation.invoked, client.unwrap_or(0), rank, format!("{call}: no reply"));
+                continue;
+            };
+            let result = shorten_to(&wording::reply(&operation.text, &reply.text), QUOTE_MAX);
+            let text = format!("{call}: {result} (called at {})", seconds(operation.invoked));
+            self.add(reply.time, reply.peer, rank, text);
+            if self.explainer.subject.hides_idle_steps && rank == rank::ESSENTIAL {
+                self.add_exchanges(operation);
+            }
+        }
+    }
+
+    /// Returns the data of deliveries, unless that is only bytes without words.
+    fn quoted(&self, steps: &[&Step]) -> Option<String> {
+        let payloads = steps.iter().map(|step| self.run.journal.details[&step.id].payload());
+        let readable = Vec::from_iter(payloads.filter(|payload| !payload.starts_with("b\"")));
+        (!readable.is_empty()).then(|| shorten_to(&readable.join(" "), QUOTE_MAX))
+    }
+
+    /// A client may greet a server first. So the exchanges begin with the first that has the operation's argument.
+    fn add_exchanges(&mut self, operation: &Operation) {
+        let exchanges = exchanges::of(self.run, operation);
+        let call = wording::operation(&operation.text);
+        let argument = call.split_once(' ').map(|(_, argument)| argument);
+        let has_argument = |exchange: &Exchange<'_>| {
+            let request = self.quoted(&exchange.requests).unwrap_or_default();
+            request.split([' ', '`']).any(|word| Some(word) == argument)
+        };
+        let first = exchanges.iter().position(has_argument).unwrap_or(0);
+        for (age, exchange) in (0..EXCHANGES_MAX).zip(exchanges[first..].iter().rev()) {
+            self.add_exchange(operation.id, exchange, age == 0);
+        }
+    }
+
+    fn add_exchange(&mut self, id: u64, Exchange { requests, answer }: &Exchange<'_>, is_last: bool) {
+        let Step { time, peer, .. } = *requests[0];
+        self.involved.insert(peer);
+        // A hang has an event of its own.
+        if answer.is_none() && self.explainer.never_recovers() {
+            return;
+        }
+        let answer = answer.and_then(|answer| self.quoted(&[answer])).map(|text| format!(", and answers {text}"));
+        let request = self.quoted(requests);
+        let (rank, part) = if is_last { (rank::DETAIL, "last exchange of") } else { (rank::BACKGROUND, "for") };
+        let rank = rank + u8::from(request.is_none());
+        let request = request.unwrap_or("a request".into());
+        self.add(time, peer, rank, format!("gets {request}{} ({part} #{id})", answer.unwrap_or_default()));
+    }
+
+    /// Tells since when the servers have left their clients waiting, and where they wait themselves.
+    pub(super) fn add_hang(&mut self) {
+        let Recorded { journal, facts, engine, .. } = self.run;
+        let called = facts.operations.values().map(|operation| operation.invoked).max();
+        let is_known = journal.steps.iter().rfind(|step| step.peer > 0).is_some_and(|last| Some(last.time) >= called);
+        for step in
+            exchanges::first_unanswered(self.run).into_iter().filter(|_| self.explainer.never_recovers() && is_known)
+        {
+            let waits = engine.state(step.peer).and_then(|state| (self.explainer.subject.waits)(state.as_any()));
+            let place = waits.map(|calls| format!("; in the end its threads wait in {calls}")).unwrap_or_default();
+            let request = self.quoted(&[step]).unwrap_or("a request".into());
+            self.add(
+                step.time,
+                step.peer,
+                rank::ESSENTIAL,
+                format!("gets {request}, and answers no client from here on{place}"),
+            );
+        }
+    }
+}
