@@ -8,7 +8,7 @@ use crate::explain::exchanges::{self, Exchange};
 use crate::explain::facts::Operation;
 use crate::explain::journal::Step;
 use crate::explain::narrate::{seconds, shorten_to};
-use crate::explain::wording;
+use crate::explain::{Recorded, wording};
 
 // How many of each are told.
 const OPERATIONS_MAX: usize = 4;

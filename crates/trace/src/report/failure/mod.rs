@@ -114,6 +114,11 @@ fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Opt
         f.write_str("<section class=\"failure\">")?;
         story.iter().try_for_each(|story| lead::headline(f, story))?;
         heading(f, violation, evidence)?;
+        let text = evidence.names.in_violation(&violation.text);
+        if story.is_none_or(|story| !story.headline.contains(text.trim_end_matches('.'))) {
+            let tag = if text.contains('\n') { "pre" } else { "p" };
+            writeln!(f, "<{tag} class=\"cause\">{}</{tag}>", xml(&text))?;
+        }
         // Events lead where there are hosts or clients. A bare protocol is better told by its pictures.
         let told = story.filter(|story| !story.story.is_empty());
         told.iter().try_for_each(|story| lead::events(f, story))?;
@@ -146,13 +151,11 @@ fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Opt
 }
 
 fn heading(f: &mut fmt::Formatter<'_>, violation: &Violation, evidence: &Evidence) -> fmt::Result {
-    let Violation { property, at_s, peer, text, .. } = violation;
+    let Violation { property, at_s, peer, .. } = violation;
     let (name, verb) = if property.is_empty() { ("The run", "failed") } else { (label(property), "violated") };
     let peer = if *peer == 0 { String::new() } else { format!(" at {}", xml(&evidence.names.of(*peer))) };
     let when = witness_end(violation, evidence).map_or("", |_| ", when the history was checked");
-    writeln!(f, "<h2><span class=\"violated\">◆ {}</span> {verb} at {}{peer}{when}</h2>", xml(name), seconds(*at_s))?;
-    let tag = if text.contains('\n') { "pre" } else { "p" };
-    writeln!(f, "<{tag} class=\"cause\">{}</{tag}>", xml(&evidence.names.in_violation(text)))
+    writeln!(f, "<h2><span class=\"violated\">◆ {}</span> {verb} at {}{peer}{when}</h2>", xml(name), seconds(*at_s))
 }
 
 /// Lists the events that were selected from the trace.
