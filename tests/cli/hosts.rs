@@ -1,6 +1,7 @@
 //! How the hosts of `servers(..)` are declared and start, and what a plan can do to them.
 
 mod debug;
+mod fixes;
 mod instrumentation;
 mod mistakes;
 mod network;

@@ -355,12 +355,13 @@ impl Workbench {
         let findings = run(&prepared.search(search, effort)?.watch(report, cancel));
         let (mut failure, mut nondeterminism) = (None, None);
         let mut unsaved = None;
+        let kind = prepared.protocol.program().map(|program| program.kind);
         let mut conclude = |found: Counterexample| -> Result<Failure, Problem> {
             let saved = prepared.mistake_of(&found).map_or_else(|| Ok(prepared.save(&found, search.folder)), Err);
             let (was, former) = unshrunk().remove(&found.name()).unzip();
             former.flatten().filter(|_| !matches!(saved, Ok(Err(_)))).iter().for_each(|file| saved::remove(file));
             let (file, test) = saved?.inspect_err(|problem| unsaved = Some(problem.to_string())).unwrap_or_default();
-            let has_hosts = prepared.protocol.program().is_some_and(|it| it.kind == ProgramKind::Servers);
+            let has_hosts = matches!(kind, Some(ProgramKind::Servers | ProgramKind::Maelstrom));
             let row = prepared.row_of(&found.settings);
             Ok(Failure { file, test, has_hosts, ..Failure::of(found, was, row) })
         };
@@ -383,6 +384,8 @@ impl Workbench {
         }
         if prepared.variants.of_seed(0).experiment.is_compose_file() {
             inconclusive.iter_mut().for_each(Inconclusive::omit_waiver);
+        } else if kind == Some(ProgramKind::Maelstrom) {
+            inconclusive.iter_mut().for_each(Inconclusive::offer_flag);
         }
         let has_passed = failure.is_none() && nondeterminism.is_none() && inconclusive.is_none();
         let is_storm = inconclusive.as_ref().is_some_and(|why| why.gap == search::Gap::Storm);

@@ -54,6 +54,16 @@ impl Inconclusive {
         self.text.truncate(self.text.rfind(WAIVER).unwrap_or(self.text.len()));
     }
 
+    /// Also names the flag that accepts the gap, for a command that has one.
+    #[doc(hidden)]
+    pub fn offer_flag(&mut self) {
+        let name = self.gap.name();
+        if let Some(start) = self.text.rfind(WAIVER) {
+            let ways = format!("--allow {name}, or allow = [\"{name}\"] in an experiment.");
+            self.text.replace_range(start + WAIVER.len().., &ways);
+        }
+    }
+
     pub(crate) fn nothing_checked() -> Self {
         Self { has_checked_nothing: true, ..Self::new(Gap::NoEvidence, NOTHING_CHECKED) }
     }

@@ -39,7 +39,7 @@ use entries::{has_rates, is_command, is_rate, nemeses, ready_at, restrict, weake
 pub const SHRINK_TRIES_MAX: u32 = 10_000;
 
 /// However long a run of hosts is, it takes at most this part of the budget. The first cuts alone need about twenty tries.
-const HOST_TRIES_MIN: u64 = 40;
+const HOST_TRIES_MIN: u64 = 50;
 
 /// Restoring snapshots has its cost too.
 const OWN_PART_MIN: f64 = 0.5;
@@ -572,8 +572,10 @@ impl Shrinker<'_> {
                 self.repeat_steps();
             }
             // Keep a few delays if the plan still had random conditions. Some of their effects, such as a duplicate
-            // that overtakes its original, can be reproduced only with fixed latencies.
-            if latency.is_some() && added(self) > if has_rates(&best.plan) { DELAYS_MAX / 5 } else { 0 } {
+            // that overtakes its original, can be reproduced only with fixed latencies. Also keep them if the failure
+            // then survives a change of the timing, so that its fix can be verified.
+            let are_of_use = || has_rates(&best.plan) || self.is_fragile(&best) && !self.is_fragile(&self.best);
+            if latency.is_some() && added(self) > 0 && (added(self) > DELAYS_MAX / 5 || !are_of_use()) {
                 self.best = best;
                 self.report = report;
                 self.reason = reason;

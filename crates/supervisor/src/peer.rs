@@ -153,15 +153,19 @@ impl Supervised {
         self.visit(Machine::state).map_err(|why| format!("the host {why}"))
     }
 
-    /// Names the system calls in which its threads wait, such as `futex (2), epoll_wait`.
+    /// Says where its threads wait, such as `2 threads wait in read, 1 thread waits in accept`.
     #[must_use]
     pub fn waits(&self) -> Option<String> {
         let mut counts = BTreeMap::<String, usize>::new();
         for thread in self.state().ok()?.processes.into_iter().flat_map(|process| process.threads) {
             thread.call.into_iter().for_each(|call| *counts.entry(call).or_default() += 1);
         }
-        let named =
-            counts.iter().map(|(call, count)| if *count > 1 { format!("{call} ({count})") } else { call.clone() });
+        let named = counts.iter().map(|(call, count)| {
+            let threads = if *count == 1 { "1 thread waits".into() } else { format!("{count} threads wait") };
+            // futex(2) is what locks, condition variables and joins are built on.
+            let place = if call == "futex" { "for a lock or another thread".into() } else { format!("in {call}") };
+            format!("{threads} {place}")
+        });
         Some(Vec::from_iter(named).join(", ")).filter(|calls| !calls.is_empty())
     }
 

@@ -84,7 +84,10 @@ pub fn screen(
     let sentence = format!("FAILED: {}", explanation.headline);
     let has_room = violation.is_none() || sentence.chars().count() + remark.chars().count() <= WIDTH;
     let (remark, late_remark) = if has_room { (remark, "") } else { ("", remark) };
-    let violates = |it: &Violation| format!("At {:.3} s{late_remark}, {} was violated", it.at_s, label(&it.property));
+    let violates = |it: &Violation| {
+        let time = it.event.map_or("the end".into(), |_| format!("{:.3} s", it.at_s));
+        format!("At {time}{late_remark}, {} was violated", label(&it.property))
+    };
     let text = match violation.map(violates) {
         Some(violates) if is_told => {
             format!("{violates}.{}\n{rest}", first.find(" Its ").map_or("", |at| &first[at..]))

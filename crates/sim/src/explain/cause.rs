@@ -193,7 +193,10 @@ impl Cause {
                 count(&high)
             ),
             (.., Some(first)) if 2 * first.failures > first.runs => {
-                format!("It needs no fault and no rare timing: {} runs with other timing fail too.", count(first))
+                format!(
+                    "It needs no fault: {} other runs with the same operations at the same times fail too.",
+                    count(first)
+                )
             }
             (_, Some([low, high]), _) => format!(
                 "No single step was found to decide it. Of the runs that branch off at {}, {} fail; at {}, {}.",

@@ -13,7 +13,7 @@ pub(super) struct Exchange<'a> {
 }
 
 /// Returns the deliveries of data, each with its sender.
-fn deliveries(journal: &Journal) -> impl DoubleEndedIterator<Item = (u32, &Step)> + Clone {
+pub(super) fn deliveries(journal: &Journal) -> impl DoubleEndedIterator<Item = (u32, &Step)> + Clone {
     journal.steps.iter().filter_map(|step| match step.input {
         Input::Message { from, .. } if !step.input.is_transport() && journal.details.get(&step.id)?.has_payload() => {
             Some((from, step))

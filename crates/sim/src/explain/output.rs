@@ -9,6 +9,9 @@ use rumormill_core::facts::Author;
 /// The maximum number of distinct lines that are kept of a run. Beyond it, no line counts as lacking.
 const LINES_MAX: usize = 20_000;
 
+/// How many of each peer's last lines are kept besides.
+const LAST_MAX: usize = 2;
+
 /// The beginnings of words that report lost data.
 const DAMAGE: [&str; 10] =
     ["corrupt", "truncat", "discard", "flush", "lost", "missing", "invalid", "mismatch", "panic", "assert"];
@@ -31,6 +34,7 @@ pub(super) struct Line {
 #[derive(Default)]
 pub(super) struct Output {
     lines: BTreeMap<(u32, u64), Line>,
+    last: BTreeMap<u32, Vec<Line>>,
     /// Whether the run was cut short, so that it may have other lines too.
     pub is_partial: bool,
 }
@@ -52,15 +56,20 @@ pub(super) fn weight(text: &str) -> usize {
 impl Output {
     pub fn add(&mut self, time: u64, peer: u32, author: Author, text: &str) {
         let position = self.lines.len();
+        let line = || Line { time, peer, author, text: text.into(), position };
         if position < LINES_MAX {
-            self.lines.entry((peer, pattern(text))).or_insert_with(|| Line {
-                time,
-                peer,
-                author,
-                text: text.into(),
-                position,
-            });
+            self.lines.entry((peer, pattern(text))).or_insert_with(line);
         }
+        if author == Author::Peer {
+            let last = self.last.entry(peer).or_default();
+            last.push(line());
+            last.drain(..last.len().saturating_sub(LAST_MAX));
+        }
+    }
+
+    /// Returns a peer's last lines, even if it has printed others like them before.
+    pub fn last_of(&self, peer: u32) -> &[Line] {
+        self.last.get(&peer).map_or(&[], Vec::as_slice)
     }
 
     /// Whether the peer is known to have printed no line like this one.

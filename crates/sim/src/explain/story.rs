@@ -49,6 +49,8 @@ struct Story<'a> {
     events: Vec<Highlight>,
     /// The hosts that have answered a cited operation, or lost data.
     involved: BTreeSet<u32>,
+    /// The clients whose exchanges are told.
+    quoted_clients: BTreeSet<u32>,
     /// What is left out, such as `3 faults`.
     omitted: Vec<String>,
 }
@@ -69,8 +71,8 @@ pub(super) fn tell(
 ) {
     let has_machines = explainer.subject.hides_idle_steps;
     let end = end_of(explainer, run);
-    let mut story =
-        Story { explainer, run, cause, end, events: Vec::new(), involved: BTreeSet::new(), omitted: Vec::new() };
+    let (events, involved, quoted_clients, omitted) = Default::default();
+    let mut story = Story { explainer, run, cause, end, events, involved, quoted_clients, omitted };
     story.add_faults();
     story.add_operations();
     story.add_losses();
@@ -78,6 +80,7 @@ pub(super) fn tell(
     if has_machines {
         story.add_race();
         story.add_hang();
+        story.add_conversation();
         story.add_output();
         story.add_commands();
     }
@@ -112,8 +115,7 @@ impl<'a> Story<'a> {
         let mut event = Highlight::default();
         event.time = Instant::from_nanos(time);
         event.who = if peer == 0 { String::new() } else { self.name(peer) };
-        // The end of a quoted line says nothing.
-        event.text = text.replace("\\r\\n`", "`").replace("\\n`", "`");
+        event.text = wording::without_line_ends(&text);
         event.rank = rank;
         // A restart is both a fault and a step, and a rename may also be a loss.
         let results = event.text.strip_prefix("restarts;");
@@ -203,6 +205,7 @@ impl<'a> Story<'a> {
             (peer, text) if text.starts_with("timer ") => format!("{}'s {text}", self.name(peer)),
             (peer, text) => format!("{} {text}", self.name(peer)),
         };
+        let text = wording::without_line_ends(&text);
         // Its own line has the results that do not fit.
         let ends =
             text.match_indices("; ").chain(text.match_indices(" (from ")).map(|(end, _)| end).chain([text.len()]);
@@ -231,6 +234,7 @@ impl<'a> Story<'a> {
             });
             match details {
                 _ if Some(step.id) == last || Some(step.id) == cause => rank::ESSENTIAL,
+                _ if self.sets_cited_value(step, last) => rank::ESSENTIAL,
                 _ if removes || in_vain.contains(&step.id) || cause.is_some() && step.origin == cause => rank::LEAD,
                 Some(details) if !details.only_sends() => rank::DETAIL,
                 _ => rank::BACKGROUND,
@@ -243,6 +247,24 @@ impl<'a> Story<'a> {
         for (place, (rank, step)) in (0..).zip(ranked.into_iter().take(STEPS_MAX)) {
             self.add_step(step, if rank <= rank::LEAD { rank } else { rank + place });
         }
+    }
+
+    /// Whether a step is the first to give a field another value that the violation names, as the `last` step does. In
+    /// "100 and 200 were both decided", that is the other decision.
+    fn sets_cited_value(&self, step: &Step, last: Option<usize>) -> bool {
+        let journal = &self.run.journal;
+        let words = Vec::from_iter(self.explainer.report.failure_text().split([' ', ',', '"', '\'']));
+        let cited = |id: usize| {
+            let changes = journal.details.get(&id).into_iter().flat_map(|details| &details.changes);
+            let values = changes.filter_map(|change| Some((&change.path, change.after.as_deref()?.trim_matches('"'))));
+            // A single digit may just as well be a peer's number.
+            Vec::from_iter(values.filter(|(_, value)| value.len() > 1 && words.contains(value)))
+        };
+        let final_values = last.map(cited).unwrap_or_default();
+        let is_rival = |(path, value): &(&String, &str)| final_values.iter().any(|it| it.0 == *path && it.1 != *value);
+        let is_first =
+            |set: &(&String, &str)| journal.details.range(..step.id).all(|(id, _)| !cited(*id).contains(set));
+        cited(step.id).iter().any(|set| is_rival(set) && is_first(set))
     }
 
     /// Whether a step that changes its peer sends a message that is lost. A heartbeat's loss says little.

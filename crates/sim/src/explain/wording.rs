@@ -7,7 +7,7 @@ use rumormill_core::explanation::{Change, Names, Step};
 use rumormill_core::facts::quotation::without_output;
 use rumormill_core::facts::{FileChange, Symptom};
 use rumormill_core::property::label;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::narrate::shorten_to;
 use crate::Report;
@@ -15,6 +15,9 @@ use crate::Report;
 /// How much of a message is quoted in a step, and how many changes and effects follow it.
 const INPUT_MAX: usize = 90;
 const RESULTS_MAX: usize = 4;
+
+/// The start of the key by which the Python SDK names a value's class.
+const PYTHON_TAG: &str = "py:";
 
 /// What a machine does if its program gets no input.
 pub(super) const WAKES_UP: &str = "wakes up";
@@ -62,12 +65,36 @@ fn value(json: &Value) -> String {
     match json {
         Value::String(text) if !text.is_empty() && !text.contains(char::is_whitespace) => text.clone(),
         Value::Array(items) => format!("[{}]", Vec::from_iter(items.iter().map(value)).join(", ")),
+        Value::Object(fields) if let Some((class, content)) = python_object(fields) => match value(content) {
+            fields if content.is_object() => format!("{class} {fields}").trim_end_matches(" {}").into(),
+            content => format!("{class}({content})"),
+        },
         Value::Object(fields) => {
             let fields = fields.iter().map(|(name, field)| format!("{name}: {}", value(field)));
             format!("{{{}}}", Vec::from_iter(fields).join(", "))
         }
         other => other.to_string(),
     }
+}
+
+/// Returns the class and the content of a value that the Python SDK has encoded.
+fn python_object(fields: &Map<String, Value>) -> Option<(&str, &Value)> {
+    let (key, content) = fields.iter().next().filter(|_| fields.len() == 1)?;
+    Some((key.strip_prefix(PYTHON_TAG)?, content))
+}
+
+/// Returns `sends Ping {n: 1}` for `sends {"py:Ping":{"n":1}}`.
+fn decoded(mut text: &str) -> String {
+    let opening = format!("{{\"{PYTHON_TAG}");
+    let mut plain = String::new();
+    while let Some(start) = text.find(&opening) {
+        let mut values = serde_json::Deserializer::from_str(&text[start..]).into_iter::<Value>();
+        let Some(Ok(json)) = values.next() else { break };
+        plain += &text[..start];
+        plain += &value(&json);
+        text = &text[start + values.byte_offset()..];
+    }
+    plain + text
 }
 
 /// Returns `add 61` for `{"f":"add","value":61}` and for `{"add":61}`.
@@ -114,6 +141,11 @@ pub(super) fn file_change(change: &FileChange) -> String {
     text.replace(" /host/", " ")
 }
 
+/// The end of a quoted line says nothing.
+pub(super) fn without_line_ends(text: &str) -> String {
+    text.replace("\\r\\n`", "`").replace("\\n`", "`")
+}
+
 /// Leaves out the time at the start of a log line, with its date and process id.
 pub(super) fn log_line(line: &str) -> String {
     let words = Vec::from_iter(line.splitn(STAMP_WORDS_MAX + 1, ' '));
@@ -144,11 +176,11 @@ pub(super) fn step(step: &Step, names: &Names) -> String {
     let mut text = match &step.sent {
         Some((from, sent, _)) => {
             let again = if step.summary.contains(" a duplicate ") { "a duplicate of " } else { "" };
-            let message = shorten_to(innermost(&step.input), INPUT_MAX);
+            let message = shorten_to(&decoded(innermost(&step.input)), INPUT_MAX);
             format!("gets {again}{message} (from {}, sent at {:.3} s)", names.of(*from), sent.as_secs_f64())
         }
         None => {
-            let headline = shorten_to(&step.headline(), INPUT_MAX + name.len());
+            let headline = shorten_to(&decoded(&step.headline()), INPUT_MAX + name.len());
             let rest = headline.strip_prefix(&name).unwrap_or(&headline);
             rest.trim_start_matches("'s").trim_start().replacen("is asked: ", "is asked to ", 1)
         }
@@ -169,7 +201,7 @@ pub(super) fn step(step: &Step, names: &Names) -> String {
     let mut effects = Vec::from_iter(effects);
     effects.dedup();
     for result in changes.take(RESULTS_MAX).chain(effects.into_iter().take(RESULTS_MAX)) {
-        text += &format!("; {result}");
+        text += &format!("; {}", decoded(&result));
     }
     text
 }
@@ -207,6 +239,13 @@ fn operations_and_replies_lose_their_json() {
     assert_eq!(reply(add, r#"{"type":"ok","value":61}"#), "ok");
     assert_eq!(reply(add, r#"{"type":"info","error":"timeout"}"#), "outcome unknown (timeout)");
     assert_eq!(reply(r#"{"f":"read","value":null}"#, r#"{"type":"ok","value":null}"#), "null");
+}
+
+#[test]
+fn python_messages_lose_their_encoding() {
+    let sent = r#"sends {"py:Put":{"key":{"py:tuple":[1,2]},"n":null}} and {"py:Ping":{}} to peer 2"#;
+    assert_eq!(decoded(sent), "sends Put {key: tuple([1, 2]), n: null} and Ping to peer 2");
+    assert_eq!(decoded(r#"{"py:Cut":{"n…"#), r#"{"py:Cut":{"n…"#);
 }
 
 #[test]

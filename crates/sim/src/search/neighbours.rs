@@ -6,8 +6,8 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use rumormill_core::facts::Symptom;
-use rumormill_core::plan::{Fault, Latency, Plan, Timed, Timing};
+use rumormill_core::facts::{Site, SiteKind, Symptom};
+use rumormill_core::plan::{Fault, Latency, Plan, Strike, Timed, Timing};
 use rumormill_core::rng::mix;
 use rumormill_core::time::nanos;
 use rumormill_core::{Instant, Outcome, Rng};
@@ -29,6 +29,40 @@ const RUNS_MAX: u32 = 2_000;
 
 /// A neighbour is given up at ten times the events of its run, and this many more.
 const EXTRA_EVENTS: u64 = 20_000;
+
+/// A stall that is spread over several calls takes this many times as long, within a limit.
+const SPREAD: u32 = 10;
+const SPREAD_MAX: Duration = Duration::from_secs(1);
+
+/// A failure is fragile if fewer of its neighbours fail. Hardly any number of passes would then show that it is fixed.
+const FAILURES_MIN: u32 = 3;
+
+/// How far a neighbour strays from its run, besides drawing other latencies.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Distance {
+    /// It keeps the gaps between the entries.
+    Near,
+    /// It stretches the long gaps. A change of the code can shift the program's timers against the entries, so a rate
+    /// that owes anything to their phase would promise too much.
+    Shifted,
+    /// It stretches all gaps, and [spreads](spread) stalls.
+    Far,
+    /// Like `Far`, but by the clock, since a tie can be a coincidence.
+    Untied,
+}
+
+/// Turns a stall after certain system calls into one at each of the following calls. One more log line would move such
+/// a site to another place of the program.
+fn spread(fault: &Fault) -> Fault {
+    let mut fault = fault.clone();
+    if let Fault::Strike { site, strike, .. } = &mut fault
+        && let Strike::Stall(length) = *strike
+        && Site::parse(site).is_some_and(|site| site.kind() == SiteKind::Call)
+    {
+        *strike = Strike::Slow((length * SPREAD).min(SPREAD_MAX).max(length));
+    }
+    fault
+}
 
 /// Returns a plan that has another timing from a moment on.
 pub(crate) fn retimed(mut plan: Plan, moment: Duration, timing: u32) -> Plan {
@@ -120,19 +154,26 @@ impl Neighbours {
     }
 
     /// Starts a neighbour. They are numbered from 1.
-    ///
-    /// A tie can be a coincidence, so every fourth goes by the clock. Every second has other gaps between its faults,
-    /// since a network of constant latency would otherwise give all the same timing.
-    pub(crate) fn start(&self, subject: &Subject, number: u32, purpose: Purpose) -> Result<Box<CheckedEngine>, String> {
+    pub(crate) fn start(
+        &self,
+        subject: &Subject,
+        number: u32,
+        distance: Distance,
+        purpose: Purpose,
+    ) -> Result<Box<CheckedEngine>, String> {
+        let is_far = matches!(distance, Distance::Far | Distance::Untied);
         let start = self.start_time();
         let mut rng = Rng::new(mix(number.into()));
         let mut pending = Vec::new();
         for (since, Timed { at, fault }) in self.followed() {
             let gap = nanos(*at - since);
-            let is_stretched = number.is_multiple_of(2) && !is_recovery(fault) && !fault.is_scaffolding();
-            let tie = self.ties.iter().find(|tie| tie.at == *at && gap > 0 && !number.is_multiple_of(4));
+            let is_long = gap >= nanos(since - start);
+            let may_stretch = is_far || distance == Distance::Shifted && is_long;
+            let is_stretched = may_stretch && !is_recovery(fault) && !fault.is_scaffolding();
+            let tie = self.ties.iter().find(|tie| tie.at == *at && gap > 0 && distance != Distance::Untied);
             let gap = if is_stretched { gap - gap / 4 + rng.below(gap / 2 + 1) } else { gap };
-            pending.push(Pending { fault: fault.clone(), gap, tie: tie.cloned() });
+            let fault = if is_far { spread(fault) } else { fault.clone() };
+            pending.push(Pending { fault, gap, tie: tie.cloned() });
         }
         // The final reads keep their distance from the last entry.
         let plan = &self.settings.plan;
@@ -251,6 +292,10 @@ impl Neighbourhood {
         Some(sample(best, PROBE_RUNS + 1..=RUNS_MAX))
     }
 
+    pub(crate) const fn is_fragile(&self) -> bool {
+        self.failures < FAILURES_MIN
+    }
+
     pub(crate) fn neighbours(&self, settings: &Settings) -> Neighbours {
         let mut settings = settings.clone();
         settings.plan.network.latency = self.latency.clone();
@@ -266,8 +311,9 @@ impl Neighbourhood {
         original: &Report,
         is_cancelled: &dyn Fn() -> bool,
     ) -> (Ending, u64) {
+        let distance = [Distance::Untied, Distance::Shifted, Distance::Far, Distance::Shifted][number as usize % 4];
         let run = guarded(|| {
-            let mut run = neighbours.start(subject, number, Purpose::Audit)?;
+            let mut run = neighbours.start(subject, number, distance, Purpose::Audit)?;
             let report = finish(&mut run, original.events, is_cancelled);
             let has_reached = !Director::misses_cues(&run) && 2 * sprung_traps(&run) >= self.traps;
             let ending = match report.filter(|report| report.refusal().is_none()) {

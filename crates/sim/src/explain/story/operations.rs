@@ -1,6 +1,6 @@
 //! Tells the cited operations, and what their clients have said to the servers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Story, rank};
 use crate::engine::TypedControl;
@@ -13,6 +13,7 @@ use crate::explain::{Recorded, wording};
 // How many of each are told.
 const OPERATIONS_MAX: usize = 4;
 const EXCHANGES_MAX: u8 = 8;
+const MESSAGES_MAX: usize = 6;
 
 /// The maximum number of characters shown of a call, a reply or a message.
 const QUOTE_MAX: usize = 160;
@@ -52,15 +53,39 @@ impl Story<'_> {
         (!readable.is_empty()).then(|| shorten_to(&readable.join(" "), QUOTE_MAX))
     }
 
+    fn has_argument(&self, deliveries: &[&Step], operation: &Operation) -> bool {
+        let call = wording::operation(&operation.text);
+        let argument = call.split_once(' ').map(|(_, argument)| argument);
+        let data = self.quoted(deliveries).unwrap_or_default();
+        data.split([' ', '`', '[', ']', '}', ',']).any(|word| Some(word) == argument)
+    }
+
+    /// Tells what the hosts say to each other from the first told call on: all of it if it is little, and otherwise the
+    /// messages that have the argument of a cited operation, and the answers to those.
+    pub(super) fn add_conversation(&mut self) {
+        let Recorded { facts, journal, .. } = self.run;
+        let told = facts.operations.values().chain(facts.other_writes.values().take(OPERATIONS_MAX));
+        let Some(start) = told.map(|operation| operation.invoked).min() else { return };
+        let is_new = |(from, step): &(u32, &Step)| {
+            (start..=self.end).contains(&step.time)
+                && self.quoted_clients.is_disjoint(&[*from, step.peer].into())
+                && self.quoted(&[step]).is_some()
+        };
+        let mut messages = Vec::from_iter(exchanges::deliveries(journal).filter(is_new).map(|(_, step)| step));
+        if messages.len() > MESSAGES_MAX {
+            let is_cited = |step: &&&Step| facts.operations.values().any(|it| self.has_argument(&[step], it));
+            let cited = BTreeSet::from_iter(messages.iter().filter(is_cited).map(|step| step.id));
+            messages.retain(|step| cited.contains(&step.id) || step.origin.is_some_and(|id| cited.contains(&id)));
+        }
+        messages.into_iter().take(MESSAGES_MAX).for_each(|step| self.add_step(step, rank::BACKGROUND + 1));
+    }
+
     /// A client may greet a server first. So the exchanges begin with the first that has the operation's argument.
     fn add_exchanges(&mut self, operation: &Operation) {
         let exchanges = exchanges::of(self.run, operation);
-        let call = wording::operation(&operation.text);
-        let argument = call.split_once(' ').map(|(_, argument)| argument);
-        let has_argument = |exchange: &Exchange<'_>| {
-            let request = self.quoted(&exchange.requests).unwrap_or_default();
-            request.split([' ', '`']).any(|word| Some(word) == argument)
-        };
+        let client = self.run.facts.calls.get(&operation.id).map(|(client, ..)| *client);
+        self.quoted_clients.extend(client.filter(|_| !exchanges.is_empty()));
+        let has_argument = |exchange: &Exchange<'_>| self.has_argument(&exchange.requests, operation);
         let first = exchanges.iter().position(has_argument).unwrap_or(0);
         for (age, exchange) in (0..EXCHANGES_MAX).zip(exchanges[first..].iter().rev()) {
             self.add_exchange(operation.id, exchange, age == 0);
@@ -91,7 +116,7 @@ impl Story<'_> {
             exchanges::first_unanswered(self.run).into_iter().filter(|_| self.explainer.never_recovers() && is_known)
         {
             let waits = engine.state(step.peer).and_then(|state| (self.explainer.subject.waits)(state.as_any()));
-            let place = waits.map(|calls| format!("; in the end its threads wait in {calls}")).unwrap_or_default();
+            let place = waits.map(|calls| format!("; in the end, {calls}")).unwrap_or_default();
             let request = self.quoted(&[step]).unwrap_or("a request".into());
             self.add(
                 step.time,
@@ -99,6 +124,10 @@ impl Story<'_> {
                 rank::ESSENTIAL,
                 format!("gets {request}, and answers no client from here on{place}"),
             );
+            // Its last words may say what it has begun.
+            for line in facts.output.last_of(step.peer) {
+                self.add(line.time, step.peer, rank::LEAD, format!("logs: {}", wording::log_line(&line.text)));
+            }
         }
     }
 }

@@ -1,0 +1,47 @@
+//! What the screen says of a failure of hosts, and how `verify` follows that failure through a change of the code.
+
+use std::fs;
+
+use super::{compile, rumormill, write};
+use crate::fixes::screen_of;
+use crate::support::folder;
+
+#[test]
+fn a_deadlock_names_its_locks_and_outlasts_a_log_line_that_moves_its_site() {
+    let folder = folder();
+    compile(folder.path(), "accounts", include_str!("accounts.c"));
+    fs::write(folder.path().join("accounts.py"), include_str!("accounts.py")).unwrap();
+    let server = folder.path().join("server");
+    let install = |version: &str| fs::write(&server, format!("exec ./accounts {version}")).unwrap();
+    let hosts = r#"[host("db", ["sh", "server"], ready = 7000),
+        hosts(["c1", "c2", "c3"], ["python3", "accounts.py"], client = True)], workload = "bank accounts=2 total=100""#;
+    write(folder.path(), hosts, r#"at("0s", nemesis("1s", kinds = ["pause"])), at("0s", clients(3, "1s"))"#);
+    install("broken");
+    let screen = screen_of(rumormill(folder.path(), "explore t.star"));
+    let words = Vec::from_iter(screen.split_whitespace()).join(" ");
+    for part in ["db stopped answering", "threads wait for a lock", "logs: has locked 0", "logs: has locked 1"] {
+        assert!(words.contains(part), "{part}: {screen}");
+    }
+    install("logging");
+    rumormill(folder.path(), "verify failures").expect(1).expect_stdout(&["still fails"]);
+    install("correct");
+    rumormill(folder.path(), "verify failures --time-budget 10m").expect(0).expect_stdout(&["fixed"]);
+}
+
+#[test]
+fn a_race_with_a_timer_shows_its_messages_and_outlasts_another_period() {
+    let folder = folder();
+    let node = include_str!("outbox.py");
+    let install = |code: &str| fs::write(folder.path().join("node.py"), code).unwrap();
+    install(node);
+    let search =
+        "maelstrom explore -w broadcast --node-count 2 --rate 50 --time-limit 2 --threads 1 --bin python3 -- node.py";
+    let screen = screen_of(rumormill(folder.path(), search));
+    for part in ["lost an acknowledged write", r#""batch""#, r#""taken""#, "Share it:"] {
+        assert!(screen.contains(part), "{part}: {screen}");
+    }
+    install(&node.replace("PERIOD = 0.1", "PERIOD = 0.117"));
+    rumormill(folder.path(), "verify failures").expect(1).expect_stdout(&["still fails"]);
+    install(&node.replace("KEEPS_THE_REST = False", "KEEPS_THE_REST = True"));
+    rumormill(folder.path(), "verify failures --time-budget 10m").expect(0).expect_stdout(&["fixed"]);
+}
