@@ -308,6 +308,12 @@ impl<'a> Search<'a> {
         settings
     }
 
+    /// Returns the settings from which a run has come. A row of the table keeps its fault, and gets no random ones.
+    pub(crate) fn origin_of(&self, settings: &Settings) -> Settings {
+        let is_row = self.opening.rows.iter().any(|(.., row)| row.parameters == settings.parameters);
+        if is_row { settings.clone() } else { self.settings_of(settings.seed) }
+    }
+
     pub(crate) fn is_cancelled(&self) -> bool {
         (self.is_cancelled)()
     }

@@ -33,7 +33,8 @@ use crate::search::part::FailedRun;
 use crate::search::subject::{Purpose, advance, guarded, reason, with_grace};
 use crate::search::{Counterexample, Finding, Progress, Search, Tally};
 use crate::{Digest, Report, Settings, lighter_plans};
-use entries::{has_rates, is_command, is_rate, nemeses, ready_at, restrict, weaker};
+pub(crate) use entries::restrict;
+use entries::{has_rates, is_command, is_rate, nemeses, ready_at, weaker};
 
 /// The maximum number of runs that shrinking tries. With long runs, the event budget is exhausted first.
 pub const SHRINK_TRIES_MAX: u32 = 10_000;
@@ -68,6 +69,11 @@ const LONG_RUN: u64 = 10_000;
 /// A plan with this few faults and calls gets no neighbours.
 const FEW_ENTRIES: usize = 2;
 
+/// Few can follow a run of hosts with more faults and calls. Each step that shortens one earns a third of the budget
+/// anew, up to so many budgets in all.
+const MANY_ENTRIES: usize = 10;
+const BUDGETS_MAX: u64 = 3;
+
 const MILLISECOND: Duration = Duration::from_millis(1);
 
 /// A size counts as one that a property does not fit if this many seeds fail there without any fault.
@@ -97,9 +103,7 @@ pub(crate) fn confirm(search: &Search<'_>, failed: FailedRun, events: u64, is_ca
         }
         (search.progress)(Progress::Shrinking { tries: 0, settings: &settings, report: &report });
         let active = remove_redundant_recoveries(&mut settings.clone());
-        // A row of the table keeps its fault, and gets no random ones.
-        let is_row = search.opening.rows.iter().any(|(.., row)| row.parameters == settings.parameters);
-        let origin = if is_row { settings.clone() } else { search.settings_of(seed) };
+        let origin = search.origin_of(&settings);
         let mut shrinker = Shrinker {
             search,
             is_cancelled,
@@ -207,7 +211,7 @@ impl Shrinker<'_> {
         self.reduce_size();
         self.repeat_steps();
         let is_minimal = !self.is_exhausted();
-        self.budget = self.search.subject.shrink_budget;
+        self.budget = self.budget.max(self.search.subject.shrink_budget);
         let Tally { faults, operations, .. } = Tally::of(&self.best.plan);
         if faults + operations > FEW_ENTRIES {
             self.remove_unlikely(is_minimal);
@@ -352,6 +356,7 @@ impl Shrinker<'_> {
             && (!has_other_input || !self.needs_liveness || self.is_live_without_faults(&candidate))
             && !(has_fewer_peers && self.fails_by_its_size(&candidate));
         if is_kept {
+            self.reward(&candidate.plan);
             self.best = candidate;
             self.report = report;
             self.reason = reason;
@@ -359,6 +364,15 @@ impl Shrinker<'_> {
         }
         (self.search.progress)(Progress::Shrinking { tries: self.tries, settings: &self.best, report: &self.report });
         is_kept
+    }
+
+    fn reward(&mut self, smaller: &Plan) {
+        let subject = &self.search.subject;
+        let [before, after] = [&self.best.plan, smaller].map(Tally::of).map(|it| it.faults + it.operations);
+        if subject.reuses_work() && before > after.max(MANY_ENTRIES) {
+            let earned = (self.events + subject.shrink_budget / 3).min(BUDGETS_MAX * subject.shrink_budget);
+            self.budget = self.budget.max(earned);
+        }
     }
 
     fn attempt_plan(&mut self, change: impl FnOnce(&mut Plan)) -> bool {
@@ -572,10 +586,8 @@ impl Shrinker<'_> {
                 self.repeat_steps();
             }
             // Keep a few delays if the plan still had random conditions. Some of their effects, such as a duplicate
-            // that overtakes its original, can be reproduced only with fixed latencies. Also keep them if the failure
-            // then survives a change of the timing, so that its fix can be verified.
-            let are_of_use = || has_rates(&best.plan) || self.is_fragile(&best) && !self.is_fragile(&self.best);
-            if latency.is_some() && added(self) > 0 && (added(self) > DELAYS_MAX / 5 || !are_of_use()) {
+            // that overtakes its original, can be reproduced only with fixed latencies.
+            if latency.is_some() && added(self) > if has_rates(&best.plan) { DELAYS_MAX / 5 } else { 0 } {
                 self.best = best;
                 self.report = report;
                 self.reason = reason;

@@ -25,6 +25,10 @@ const RUNS_WITHOUT_RATE: u32 = 300;
 /// It gives up if none of so many neighbours has reached its events.
 const MISSES_MAX: u32 = 100;
 
+/// Besides the neighbours, at most so many seeds of the failure's search run, at twice their cost at most.
+const SEEDS_MAX: u32 = 60;
+const SEEDS_COST: u64 = 2;
+
 /// What has become of a saved failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -52,6 +56,10 @@ pub struct Verification {
     pub runs: u32,
     /// Those that have passed although their faults reached their events.
     pub passes: u32,
+    /// The runs with new random faults, as in the search that has found the failure.
+    pub seeds: u32,
+    /// Whether the run that fails is one of those.
+    pub has_new_faults: bool,
     /// How many neighbours failed when the failure was saved, and how many ran.
     pub saved_rate: Option<(u32, u32)>,
     /// The run that fails.
@@ -124,6 +132,8 @@ impl Subject {
             confidence: 0.0,
             runs: 0,
             passes: 0,
+            seeds: 0,
+            has_new_faults: false,
             saved_rate,
             counterexample: None,
         };
@@ -141,6 +151,8 @@ impl Subject {
         }
         let neighbourhood = saved.unwrap_or(&today);
         let neighbours = neighbourhood.neighbours(settings);
+        // What the seeds may still cost.
+        let mut credit = 0_i64;
         loop {
             let passes = result.passes;
             let is_over = || (goal.is_over)(passes, needed);
@@ -161,6 +173,20 @@ impl Subject {
                 _ => {}
             }
             result.runs += 1;
+            credit = credit.saturating_add_unsigned(SEEDS_COST * cost);
+            while let Some(origin) = neighbourhood.origin.as_ref()
+                && credit > 0
+                && result.seeds < SEEDS_MAX
+                && !is_over()
+            {
+                result.seeds += 1;
+                let (found, cost) =
+                    origin.run(self, settings, settings.seed.wrapping_add(result.seeds.into()), &is_over);
+                credit = credit.saturating_sub_unsigned(cost);
+                if let Some((settings, report)) = found {
+                    return Ok(failing(Verification { has_new_faults: true, ..result }, settings, report));
+                }
+            }
         }
         result.confidence = rate.map_or(0.0, |rate| confidence(rate, result.passes));
         if rate.is_some() && result.passes >= needed {
@@ -190,7 +216,9 @@ impl fmt::Display for Verification {
         match status {
             Status::StillFails | Status::FailsOtherwise => {
                 f.write_str(if status == Status::StillFails { "still fails" } else { "now fails in another way" })?;
-                if runs > 0 {
+                if self.has_new_faults {
+                    f.write_str(": the saved run passes, but new random faults lead to the same finding")?;
+                } else if runs > 0 {
                     write!(f, ": the saved run passes, but not run {runs} of those with other timing")?;
                 }
                 Ok(())

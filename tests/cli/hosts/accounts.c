@@ -1,14 +1,14 @@
-// A bank with a lock for each account, and a thread for each request. Its argument is its version:
-// "broken" locks the source first, "logging" is the same with one more log line, and "correct" locks in order.
+// A bank with a lock for each account, and a thread for each request. The test defines VERSION:
+// BROKEN locks the source first, LOGGING is the same with one more log line, and CORRECT locks in order.
 #include <arpa/inet.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
 
 #define ACCOUNTS 2
 
-static const char *version;
+enum { BROKEN, LOGGING, CORRECT };
+
 static pthread_mutex_t locks[ACCOUNTS] = {PTHREAD_MUTEX_INITIALIZER, PTHREAD_MUTEX_INITIALIZER};
 static int balances[ACCOUNTS] = {50, 50};
 
@@ -16,8 +16,8 @@ static void *serve(void *socket) {
     FILE *connection = fdopen((long)socket, "r");
     int from = 0, amount = 0;
     if (fscanf(connection, "%d %d", &from, &amount) == 2) {
-        int first = strcmp(version, "correct") == 0 ? 0 : from;
-        if (strcmp(version, "logging") == 0) fputs("a request\n", stderr);
+        int first = VERSION == CORRECT ? 0 : from;
+        if (VERSION == LOGGING) fputs("a request\n", stderr);
         pthread_mutex_lock(&locks[first]);
         fprintf(stderr, "has locked %d\n", first);
         pthread_mutex_lock(&locks[1 - first]);
@@ -32,8 +32,7 @@ static void *serve(void *socket) {
     return NULL;
 }
 
-int main(int count, char **arguments) {
-    version = arguments[count - 1];
+int main(void) {
     signal(SIGPIPE, SIG_IGN);
     int listener = socket(AF_INET, SOCK_STREAM, 0);
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(7000)};

@@ -9,22 +9,21 @@ use crate::support::folder;
 #[test]
 fn a_deadlock_names_its_locks_and_outlasts_a_log_line_that_moves_its_site() {
     let folder = folder();
-    compile(folder.path(), "accounts", include_str!("accounts.c"));
     fs::write(folder.path().join("accounts.py"), include_str!("accounts.py")).unwrap();
-    let server = folder.path().join("server");
-    let install = |version: &str| fs::write(&server, format!("exec ./accounts {version}")).unwrap();
-    let hosts = r#"[host("db", ["sh", "server"], ready = 7000),
+    let source = |version: &str| format!("#define VERSION {version}\n{}", include_str!("accounts.c"));
+    let install = |version: &str| compile(folder.path(), "server", &source(version));
+    let hosts = r#"[host("db", ["./server"], ready = 7000),
         hosts(["c1", "c2", "c3"], ["python3", "accounts.py"], client = True)], workload = "bank accounts=2 total=100""#;
     write(folder.path(), hosts, r#"at("0s", nemesis("1s", kinds = ["pause"])), at("0s", clients(3, "1s"))"#);
-    install("broken");
+    install("BROKEN");
     let screen = screen_of(rumormill(folder.path(), "explore t.star"));
     let words = Vec::from_iter(screen.split_whitespace()).join(" ");
     for part in ["db stopped answering", "threads wait for a lock", "logs: has locked 0", "logs: has locked 1"] {
         assert!(words.contains(part), "{part}: {screen}");
     }
-    install("logging");
+    install("LOGGING");
     rumormill(folder.path(), "verify failures").expect(1).expect_stdout(&["still fails"]);
-    install("correct");
+    install("CORRECT");
     rumormill(folder.path(), "verify failures --time-budget 10m").expect(0).expect_stdout(&["fixed"]);
 }
 

@@ -117,6 +117,12 @@ impl Tie {
         Some(Self { at: *at, after: cue.clone(), nth, lag: Duration::from_nanos(lag) })
     }
 
+    /// Returns the tie of an entry whose gap is now `new` instead of `old`.
+    pub(crate) fn scaled(&self, new: u64, old: u64) -> Self {
+        let lag = self.lag.as_nanos() * u128::from(new) / u128::from(old.max(1));
+        Self { lag: Duration::from_nanos(lag as u64), ..self.clone() }
+    }
+
     /// Whether it still holds when the entries before it change.
     pub(crate) const fn needs_no_count(&self) -> bool {
         self.after.is_unique()

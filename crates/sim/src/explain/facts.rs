@@ -55,8 +55,8 @@ pub(super) struct Facts {
     /// Each call of a client, by its id: the client, the time of the call, and that of its reply.
     pub calls: BTreeMap<u64, (u32, u64, Option<u64>)>,
     cited: BTreeSet<u64>,
-    /// The clients' calls that are neither cited nor reads.
-    pub other_writes: BTreeMap<u64, Operation>,
+    /// The clients' calls that are not cited.
+    pub other_calls: BTreeMap<u64, Operation>,
 }
 
 impl Facts {
@@ -79,7 +79,7 @@ impl Facts {
                     replied.get_or_insert(time);
                 }
                 if let Some(operation) =
-                    self.operations.get_mut(&event.value).or(self.other_writes.get_mut(&event.value))
+                    self.operations.get_mut(&event.value).or(self.other_calls.get_mut(&event.value))
                     && operation.owner.map_or(name == COMPLETED, |owner| owner == peer)
                 {
                     let is_success = name != FAILED && success_of(text) == Some(true);
@@ -103,8 +103,8 @@ impl Facts {
         let operation = || Operation { id, text: text.into(), invoked, reply: None, owner };
         if is_new && self.cited.contains(&id) {
             self.operations.insert(id, operation());
-        } else if is_new && !self.cited.is_empty() && owner.is_none() && !calls::is_read(text) {
-            self.other_writes.insert(id, operation());
+        } else if is_new && !self.cited.is_empty() && owner.is_none() {
+            self.other_calls.insert(id, operation());
         }
     }
 
@@ -114,7 +114,7 @@ impl Facts {
         let reply = read.reply.as_ref().filter(|reply| reply.is_success && calls::is_read(&read.text))?;
         let has_failed =
             |write: &Operation| write.reply.as_ref().is_some_and(|reply| success_of(&reply.text) == Some(false));
-        let writes = self.operations.values().chain(self.other_writes.values()).filter(|it| is_write(&it.text));
+        let writes = self.operations.values().chain(self.other_calls.values()).filter(|it| is_write(&it.text));
         let of_value = writes.filter(|write| value_in(&write.text) == value_in(&reply.text));
         let possible = of_value.filter(|write| write.invoked <= reply.time && !has_failed(write));
         possible.max_by_key(|write| write.invoked).filter(|write| !self.cited.contains(&write.id))

@@ -12,7 +12,8 @@ use super::subject::violations;
 use super::{Case, Cause, GRACE, Search, Subject, rounds};
 use crate::recoveries::{is_input, is_recovery};
 use crate::report::counted;
-use crate::search::neighbours::Neighbourhood;
+use crate::search::neighbours::{Neighbourhood, Origin};
+use crate::shrinker::restrict;
 use crate::{Report, Settings};
 
 /// The variable that adds all steps to the message of a failing test.
@@ -114,6 +115,11 @@ impl Counterexample {
         let latency = search.settings_of(found.settings.seed).plan.network.latency;
         let is_grace_over = rounds::deadline(search, Some(GRACE));
         case.neighbours = Neighbourhood::measure(subject, &found.settings, latency, &|| is_over() && is_grace_over());
+        let mut origin = Settings { peers: found.settings.peers, ..search.origin_of(&found.settings) };
+        restrict(&mut origin);
+        if let Some(neighbours) = case.neighbours.as_mut().filter(|_| origin.plan.is_adaptive()) {
+            neighbours.origin = Some(Origin { plan: origin.plan, finding: found.name() });
+        }
         Self { json: case.to_json(), ..found }
     }
 

@@ -6,8 +6,8 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use rumormill_core::facts::{Site, SiteKind, Symptom};
-use rumormill_core::plan::{Fault, Latency, Plan, Strike, Timed, Timing};
+use rumormill_core::facts::Symptom;
+use rumormill_core::plan::{Fault, Latency, Plan, Timed, Timing};
 use rumormill_core::rng::mix;
 use rumormill_core::time::nanos;
 use rumormill_core::{Instant, Outcome, Rng};
@@ -16,7 +16,8 @@ use serde::{Deserialize, Serialize};
 use crate::director::{Cue, Director, Follower, Heard, Pending, Tie};
 use crate::engine::{CheckedEngine, Control};
 use crate::recoveries::is_recovery;
-use crate::search::subject::{Purpose, Subject, advance_within, guarded};
+use crate::search::Cause;
+use crate::search::subject::{Purpose, Subject, advance, advance_within, guarded};
 use crate::{Report, Settings};
 
 /// Measuring ends with so many failures, once it has had as many runs. Runs of hosts are dear.
@@ -30,13 +31,6 @@ const RUNS_MAX: u32 = 2_000;
 /// A neighbour is given up at ten times the events of its run, and this many more.
 const EXTRA_EVENTS: u64 = 20_000;
 
-/// A stall that is spread over several calls takes this many times as long, within a limit.
-const SPREAD: u32 = 10;
-const SPREAD_MAX: Duration = Duration::from_secs(1);
-
-/// A failure is fragile if fewer of its neighbours fail. Hardly any number of passes would then show that it is fixed.
-const FAILURES_MIN: u32 = 3;
-
 /// How far a neighbour strays from its run, besides drawing other latencies.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Distance {
@@ -45,23 +39,10 @@ pub(crate) enum Distance {
     /// It stretches the long gaps. A change of the code can shift the program's timers against the entries, so a rate
     /// that owes anything to their phase would promise too much.
     Shifted,
-    /// It stretches all gaps, and [spreads](spread) stalls.
+    /// It stretches all gaps.
     Far,
     /// Like `Far`, but by the clock, since a tie can be a coincidence.
     Untied,
-}
-
-/// Turns a stall after certain system calls into one at each of the following calls. One more log line would move such
-/// a site to another place of the program.
-fn spread(fault: &Fault) -> Fault {
-    let mut fault = fault.clone();
-    if let Fault::Strike { site, strike, .. } = &mut fault
-        && let Strike::Stall(length) = *strike
-        && Site::parse(site).is_some_and(|site| site.kind() == SiteKind::Call)
-    {
-        *strike = Strike::Slow((length * SPREAD).min(SPREAD_MAX).max(length));
-    }
-    fault
 }
 
 /// Returns a plan that has another timing from a moment on.
@@ -171,9 +152,9 @@ impl Neighbours {
             let may_stretch = is_far || distance == Distance::Shifted && is_long;
             let is_stretched = may_stretch && !is_recovery(fault) && !fault.is_scaffolding();
             let tie = self.ties.iter().find(|tie| tie.at == *at && gap > 0 && distance != Distance::Untied);
-            let gap = if is_stretched { gap - gap / 4 + rng.below(gap / 2 + 1) } else { gap };
-            let fault = if is_far { spread(fault) } else { fault.clone() };
-            pending.push(Pending { fault, gap, tie: tie.cloned() });
+            let stretched = if is_stretched { gap - gap / 4 + rng.below(gap / 2 + 1) } else { gap };
+            let tie = tie.map(|tie| tie.scaled(stretched, gap));
+            pending.push(Pending { fault: fault.clone(), gap: stretched, tie });
         }
         // The final reads keep their distance from the last entry.
         let plan = &self.settings.plan;
@@ -217,6 +198,40 @@ pub(crate) struct Neighbourhood {
     ties: Vec<Tie>,
     /// See [`sprung_traps`].
     traps: usize,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<Origin>,
+}
+
+/// The random faults and operations among which a failure was found.
+///
+/// A change of the code can take a bug beyond the reach of all neighbours: after one more log line, a stall "after the
+/// calls read, write" hits another place. New random faults do not depend on such details.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Origin {
+    pub plan: Plan,
+    /// The [name](Cause::name) of the failure's cause.
+    pub finding: String,
+}
+
+impl Origin {
+    /// Runs a seed, and returns the run if it has the same finding, and its cost.
+    pub(crate) fn run(
+        &self,
+        subject: &Subject,
+        settings: &Settings,
+        seed: u64,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> (Option<(Settings, Report)>, u64) {
+        let settings = Settings { seed, plan: self.plan.clone(), ..settings.clone() };
+        let run = guarded(|| {
+            let mut run = subject.start(&settings, Purpose::Audit)?;
+            let report = advance(&mut run, Instant::MAX, &mut |_| {}, is_cancelled).map(|()| run.report());
+            let is_same = |report: &Report| report.refusal().is_none() && Cause::name_of(report) == self.finding;
+            let failing = report.filter(is_same).map(|it| (Settings { plan: run.concrete_plan(), ..settings }, it));
+            Ok((failing, (subject.cost)(&run.report())))
+        });
+        run.unwrap_or_default()
+    }
 }
 
 /// Returns the latencies that neighbours may have. The widest is the least sensitive to a change of the code, and comes
@@ -249,7 +264,7 @@ impl Neighbourhood {
             let Some(report) = finish(&mut run, u64::MAX / 20, is_cancelled) else { return Ok(None) };
             let ties = Neighbours::tied(settings, Duration::ZERO, &Director::take_heard(&mut run)).ties;
             let latency = settings.plan.network.latency.clone();
-            Ok(Some((report, Self { runs: 0, failures: 0, latency, ties, traps: sprung_traps(&run) })))
+            Ok(Some((report, Self { runs: 0, failures: 0, latency, ties, traps: sprung_traps(&run), origin: None })))
         })
     }
 
@@ -290,10 +305,6 @@ impl Neighbourhood {
         }
         let best = probes.into_iter().rev().max_by_key(|probe| probe.failures)?;
         Some(sample(best, PROBE_RUNS + 1..=RUNS_MAX))
-    }
-
-    pub(crate) const fn is_fragile(&self) -> bool {
-        self.failures < FAILURES_MIN
     }
 
     pub(crate) fn neighbours(&self, settings: &Settings) -> Neighbours {

@@ -37,7 +37,7 @@ pub(super) fn nemeses(plan: &Plan) -> impl Iterator<Item = &Fault> {
 }
 
 /// Removes nonexistent peers from the plan, and drops faults that are left without a target.
-pub(super) fn restrict(settings: &mut Settings) {
+pub(crate) fn restrict(settings: &mut Settings) {
     settings.plan.faults.retain_mut(|timed| {
         let is_nemesis = matches!(timed.fault, Fault::Nemesis(_));
         timed.fault.peers_mut().into_iter().all(|peers| {

@@ -9,7 +9,7 @@ use super::Shrinker;
 use crate::Settings;
 use crate::director::Director;
 use crate::engine::Control;
-use crate::search::neighbours::{Distance, Neighbourhood, Neighbours};
+use crate::search::neighbours::{Distance, Neighbours};
 
 /// Returns the time of the first entry in which two plans differ.
 pub(super) fn first_difference(one: &Plan, other: &Plan) -> Duration {
@@ -29,13 +29,6 @@ impl Shrinker<'_> {
         let run = self.drive(moment, self.horizon(), || neighbours.start(subject, number, Distance::Near, purpose));
         let failing = run.filter(|run| self.fails(&run.report())).map(|run| neighbours.settings_of(&run));
         failing.is_some_and(|settings| self.attempt(settings))
-    }
-
-    /// Whether a failure depends on so many latencies that hardly any of its neighbours has it.
-    pub(super) fn is_fragile(&self, settings: &Settings) -> bool {
-        let latency = self.adaptive.plan.network.latency.clone();
-        Neighbourhood::measure(&self.search.subject, settings, latency, self.is_cancelled)
-            .is_some_and(|it| it.is_fragile())
     }
 
     fn neighbours_of_best(&mut self, moment: Duration) -> Option<Neighbours> {

@@ -2,7 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rumormill_core::facts::ClientCall;
+use rumormill_core::plan::{Fault, Timed};
+
 use super::{Story, rank};
+use crate::calls;
 use crate::engine::TypedControl;
 use crate::explain::exchanges::{self, Exchange};
 use crate::explain::facts::Operation;
@@ -18,7 +22,25 @@ const MESSAGES_MAX: usize = 6;
 /// The maximum number of characters shown of a call, a reply or a message.
 const QUOTE_MAX: usize = 160;
 
-impl Story<'_> {
+impl<'a> Story<'a> {
+    /// Whether a call is one of those that follow the last fault of any plan.
+    fn is_final(&self, operation: &Operation) -> bool {
+        let plan = &self.explainer.concrete.plan;
+        let is_its_request = |timed: &Timed| match &timed.fault {
+            Fault::Request { text, .. } => ClientCall::parse(text).is_some_and(|call| call.id == operation.id),
+            _ => false,
+        };
+        operation.owner.is_none() && plan.final_reads().is_some() && !plan.faults.iter().any(is_its_request)
+    }
+
+    /// A wrong count cites only its read. After shrinking, a few other calls are likely to matter too, even reads.
+    fn other_calls(&self) -> Vec<&'a Operation> {
+        let others = self.run.facts.other_calls.values();
+        let (mut reads, writes): (Vec<_>, Vec<_>) = others.partition(|call| calls::is_read(&call.text));
+        reads.retain(|read| !self.is_final(read));
+        [writes, reads].into_iter().filter(|calls| calls.len() <= OPERATIONS_MAX).flatten().collect()
+    }
+
     pub(super) fn add_operations(&mut self) {
         let facts = &self.run.facts;
         let skipped = facts.operations.len().saturating_sub(OPERATIONS_MAX);
@@ -26,12 +48,12 @@ impl Story<'_> {
         let cited = facts.operations.values().skip(skipped);
         let sources = cited.clone().filter_map(|read| facts.source_of(read));
         let mut ranked = BTreeMap::from_iter(cited.chain(sources).map(|it| (it.id, (it, rank::ESSENTIAL))));
-        // A wrong count cites only its read. After shrinking, a few other calls are likely to matter too.
-        for other in facts.other_writes.values().filter(|_| facts.other_writes.len() <= OPERATIONS_MAX) {
+        for other in self.other_calls() {
             ranked.entry(other.id).or_insert((other, rank::DETAIL));
         }
         for (operation, rank) in ranked.into_values() {
-            let call = format!("#{} {}", operation.id, shorten_to(&wording::operation(&operation.text), QUOTE_MAX));
+            let call = shorten_to(&wording::operation(&operation.text), QUOTE_MAX);
+            let call = format!("#{} {}{call}", operation.id, if self.is_final(operation) { "final " } else { "" });
             let Some(reply) = &operation.reply else {
                 let client = operation.owner.or(facts.calls.get(&operation.id).map(|(client, ..)| *client));
                 self.add(operation.invoked, client.unwrap_or(0), rank, format!("{call}: no reply"));
@@ -64,7 +86,7 @@ impl Story<'_> {
     /// messages that have the argument of a cited operation, and the answers to those.
     pub(super) fn add_conversation(&mut self) {
         let Recorded { facts, journal, .. } = self.run;
-        let told = facts.operations.values().chain(facts.other_writes.values().take(OPERATIONS_MAX));
+        let told = facts.operations.values().chain(self.other_calls());
         let Some(start) = told.map(|operation| operation.invoked).min() else { return };
         let is_new = |(from, step): &(u32, &Step)| {
             (start..=self.end).contains(&step.time)
