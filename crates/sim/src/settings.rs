@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rumormill_core::plan::Plan;
+use rumormill_core::plan::{Fault, Peers, Plan};
 use rumormill_core::{MAX_PEERS, Parameters, Topology};
 use serde::{Deserialize, Serialize};
 
@@ -70,6 +70,18 @@ pub enum StopRule {
 }
 
 impl Settings {
+    /// Removes nonexistent peers from the plan, and drops faults that are left without a target.
+    pub(crate) fn restrict(&mut self) {
+        self.plan.faults.retain_mut(|timed| {
+            let is_nemesis = matches!(timed.fault, Fault::Nemesis(_));
+            timed.fault.peers_mut().into_iter().all(|peers| {
+                let Peers::Numbers(numbers) = peers else { return true };
+                numbers.retain(|&number| number <= self.peers);
+                is_nemesis || !numbers.is_empty()
+            })
+        });
+    }
+
     /// Returns the default settings: a random graph of degree 8, no faults, one thread and a one-minute time limit.
     #[must_use]
     pub fn new(seed: u64, peers: u32) -> Self {

@@ -33,7 +33,6 @@ use crate::search::part::FailedRun;
 use crate::search::subject::{Purpose, advance, guarded, reason, with_grace};
 use crate::search::{Counterexample, Finding, Progress, Search, Tally};
 use crate::{Digest, Report, Settings, lighter_plans};
-pub(crate) use entries::restrict;
 use entries::{has_rates, is_command, is_rate, nemeses, ready_at, weaker};
 
 /// The maximum number of runs that shrinking tries. With long runs, the event budget is exhausted first.
@@ -390,7 +389,7 @@ impl Shrinker<'_> {
             let peers = self.adaptive.peers;
             for mut smaller in (self.search.smaller)(&self.adaptive).into_iter().filter(|smaller| smaller.peers < peers)
             {
-                restrict(&mut smaller);
+                smaller.restrict();
                 let events = self.events + events;
                 let tries = self.tries + SHRINK_TRIES_MAX / 20;
                 while self.events < events && self.tries < tries {
@@ -470,13 +469,13 @@ impl Shrinker<'_> {
         while (self.search.smaller)(&self.best).into_iter().any(|smaller| {
             // Existing faults may exceed a smaller cluster's fault model, for example by wiping one of only two disks.
             let mut adaptive = Settings { peers: smaller.peers, ..self.adaptive.clone() };
-            restrict(&mut adaptive);
+            adaptive.restrict();
             if smaller.plan.is_adaptive() && nemeses(&smaller.plan).ne(nemeses(&adaptive.plan)) {
                 return false;
             }
             let mut candidate = Settings { plan: self.best.plan.clone(), ..smaller };
             let moved = self.with_calls_moved(&candidate);
-            restrict(&mut candidate);
+            candidate.restrict();
             self.attempt(candidate) || moved.is_some_and(|moved| self.attempt(moved))
         }) {
             has_shrunk = true;

@@ -217,7 +217,9 @@ impl fmt::Display for Verification {
             Status::StillFails | Status::FailsOtherwise => {
                 f.write_str(if status == Status::StillFails { "still fails" } else { "now fails in another way" })?;
                 if self.has_new_faults {
-                    f.write_str(": the saved run passes, but new random faults lead to the same finding")?;
+                    f.write_str(
+                        ": the saved run passes, but new random faults lead to the same finding, maybe by another bug",
+                    )?;
                 } else if runs > 0 {
                     write!(f, ": the saved run passes, but not run {runs} of those with other timing")?;
                 }

@@ -118,7 +118,7 @@ fn a_power_cut_loses_only_unsynced_writes_on_which_no_other_host_relies() {
             "faults = [at('1s', crash('a')), at('2s', restart('a')), at('3s', wait())]",
         );
         let output = project.run("explore t.star --seeds 1..6 --threads 1").expect(code).out;
-        assert_eq!(output.contains("the power cut lost"), code == 1, "{output}");
+        assert_eq!(output.contains("when the power cut undoes this"), code == 1, "{output}");
     }
 }
 

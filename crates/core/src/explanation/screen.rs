@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Explanation, WIDTH, wrap};
 use crate::Instant;
+use crate::facts::quotation::FIRST_ERROR;
 
 /// A screen has so many lines, with what its caller adds.
 pub const SCREEN_LINES: usize = 25;
@@ -76,7 +77,8 @@ fn fit_clauses(text: &str, width: usize, lines_max: usize) -> Vec<String> {
     let with_last = (1..leading.len()).rev().map(|kept| format!("{}; …; {last}", leading[..kept].join("; ")));
     let only_first = leading.first().map(|first| format!("{first}; …"));
     let mut versions = [text.to_string()].into_iter().chain(with_last).chain(only_first);
-    let fitting = versions.find(|version| wrap(version, width).len() <= lines_max);
+    // Half of a long clause says more than a nearly empty line.
+    let fitting = versions.find(|version| wrap(version, width).len() <= lines_max).filter(|it| it.len() >= width / 2);
     fit(fitting.as_deref().unwrap_or(text), width, lines_max)
 }
 
@@ -89,6 +91,9 @@ fn excerpt(text: &str) -> Vec<String> {
     let quoted = Vec::from_iter(quoted.iter().flat_map(indented));
     let room = TEXT_LINES - shown.len();
     if quoted.len() > room {
+        // A crash report has its message and its innermost frames first.
+        let head = if first.ends_with(FIRST_ERROR) { room - 2 } else { 0 };
+        shown.extend_from_slice(&quoted[..head]);
         shown.push("  …".into());
     }
     shown.extend_from_slice(&quoted[quoted.len().saturating_sub(TEXT_LINES - shown.len())..]);
@@ -144,6 +149,13 @@ fn any_failure_fits_its_screen_and_keeps_what_matters_most() {
     assert_eq!(lines.len(), 20, "{lines:#?}");
     assert!(lines.iter().all(|line| line.chars().count() <= WIDTH), "{lines:#?}");
     assert!(lines.concat().contains("rank 0 ") && !lines.concat().contains("rank 3 "), "{lines:#?}");
+}
+
+#[test]
+fn a_crash_report_keeps_its_message() {
+    let frames = String::from_iter((1..=9).map(|number| format!("\nframe {number}")));
+    let shown = excerpt(&format!("db exited{FIRST_ERROR}\npanic: out of range{frames}"));
+    assert_eq!(shown[1..], ["  panic: out of range", "  frame 1", "  frame 2", "  …", "  frame 9"]);
 }
 
 #[test]

@@ -13,7 +13,6 @@ use super::{Case, Cause, GRACE, Search, Subject, rounds};
 use crate::recoveries::{is_input, is_recovery};
 use crate::report::counted;
 use crate::search::neighbours::{Neighbourhood, Origin};
-use crate::shrinker::restrict;
 use crate::{Report, Settings};
 
 /// The variable that adds all steps to the message of a failing test.
@@ -116,7 +115,7 @@ impl Counterexample {
         let is_grace_over = rounds::deadline(search, Some(GRACE));
         case.neighbours = Neighbourhood::measure(subject, &found.settings, latency, &|| is_over() && is_grace_over());
         let mut origin = Settings { peers: found.settings.peers, ..search.origin_of(&found.settings) };
-        restrict(&mut origin);
+        origin.restrict();
         if let Some(neighbours) = case.neighbours.as_mut().filter(|_| origin.plan.is_adaptive()) {
             neighbours.origin = Some(Origin { plan: origin.plan, finding: found.name() });
         }

@@ -4,7 +4,7 @@
 use rumormill_core::plan::{Clients, Fault, FinalReads, Peers};
 use rumormill_core::{Instant, Outcome};
 
-use super::{Shrinker, restrict};
+use super::Shrinker;
 use crate::Settings;
 use crate::director::Style;
 use crate::engine::Control;
@@ -90,7 +90,7 @@ impl Shrinker<'_> {
         let removed: Vec<&mut u32> = callers.into_iter().filter(|caller| **caller > smaller.peers).collect();
         (!removed.is_empty()).then_some(())?;
         removed.into_iter().for_each(|caller| *caller = idle);
-        restrict(&mut moved);
+        moved.restrict();
         Some(moved)
     }
 }

@@ -6,7 +6,6 @@ use rumormill_core::facts::HostCommand;
 use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Peers, Plan, Timed};
 
 use super::{MILLISECOND, NAMED_MAX};
-use crate::Settings;
 use crate::recoveries::{is_input, is_recovery};
 
 /// Whether an entry is a fault or a call. Its recovery goes with it.
@@ -34,18 +33,6 @@ pub(super) fn has_rates(plan: &Plan) -> bool {
 
 pub(super) fn nemeses(plan: &Plan) -> impl Iterator<Item = &Fault> {
     plan.faults.iter().map(|timed| &timed.fault).filter(|fault| matches!(fault, Fault::Nemesis(_)))
-}
-
-/// Removes nonexistent peers from the plan, and drops faults that are left without a target.
-pub(crate) fn restrict(settings: &mut Settings) {
-    settings.plan.faults.retain_mut(|timed| {
-        let is_nemesis = matches!(timed.fault, Fault::Nemesis(_));
-        timed.fault.peers_mut().into_iter().all(|peers| {
-            let Peers::Numbers(numbers) = peers else { return true };
-            numbers.retain(|&number| number <= settings.peers);
-            is_nemesis || !numbers.is_empty()
-        })
-    });
 }
 
 /// Returns variants of a fault with one peer fewer, half its duration, or an intact disk.

@@ -53,9 +53,24 @@ impl<'a> Story<'a> {
         lines
     }
 
+    /// Tells what a quiet host has printed last before it failed, even if it has printed the like before.
+    fn add_last_words(&mut self) {
+        let violations = self.explainer.report.violations.first();
+        let Some(violation) = violations.filter(|it| it.event.is_some() && !self.explainer.is_of_health()) else {
+            return;
+        };
+        let is_new = |line: &&Line| !violation.text.contains(line.text.trim());
+        for line in self.run.facts.output.last_of(violation.peer).iter().filter(is_new) {
+            self.add(line.time, line.peer, rank::DETAIL, format!("logs: {}", wording::log_line(&line.text)));
+        }
+    }
+
     pub(super) fn add_output(&mut self) {
         let mut lines = self.unusual_output();
         let count = lines.len();
+        if count <= OUTPUT_MAX {
+            self.add_last_words();
+        }
         // The violation of a crash quotes what matters of its report.
         if let Some(violation) = self.explainer.report.violations.first() {
             let is_quoted = |line: &Line| line.peer == violation.peer && violation.text.contains(&line.text);
