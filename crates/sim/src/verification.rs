@@ -1,5 +1,5 @@
 //! Decides whether a saved failure is fixed. One pass proves little, since any change of the code shifts the timing.
-//! So its [neighbours](crate::search::neighbours) run too, until so many have passed that the old rate would have shown.
+//! So its neighbours run too, until so many have passed that the old rate would have shown.
 
 use std::fmt;
 
