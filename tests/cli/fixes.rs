@@ -93,6 +93,16 @@ fn verify_is_not_fooled_by_other_timing_and_confirms_a_fix() {
 }
 
 #[test]
+fn verify_confirms_no_fix_of_a_property_that_is_skipped_or_gone() {
+    let folder = folder();
+    save_tickets(folder.path());
+    let unchecked = ["cannot tell: tickets_are_unique was not checked"];
+    run(folder.path(), "verify failures --check none --confidence 0.5").expect(3).expect_stdout(&unchecked);
+    edit(folder.path(), "@always_each", "");
+    run(folder.path(), "verify failures --confidence 0.5").expect(3).expect_stdout(&unchecked);
+}
+
+#[test]
 fn verify_cannot_tell_without_time_or_without_a_rate() {
     let folder = folder();
     let file =

@@ -2,11 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use rumormill_core::property::label;
 use rumormill_experiment::{Problem, Problems};
 use rumormill_sim::search::Case;
-use rumormill_sim::verification::{Goal, Verification};
+use rumormill_sim::verification::{Goal, Status, Verification};
 use serde::Serialize;
 
+use crate::checks::{EXCEPT, RECOVERS};
 use crate::explore::screen;
 use crate::saved::{Run, ending_of, save};
 use crate::{Order, Workbench};
@@ -26,6 +28,17 @@ pub struct Verified {
     pub neighbour: Option<PathBuf>,
 }
 
+impl Verified {
+    /// Passes prove nothing about a property that was not checked.
+    fn withdraw(&mut self, property: &str) {
+        self.verification.status = Status::CannotTell;
+        self.verification.confidence = 0.0;
+        self.verification.passes = 0;
+        self.text =
+            format!("cannot tell: {} was not checked; restore that property, and do not skip it", label(property));
+    }
+}
+
 impl Workbench {
     /// Runs a saved failure and its neighbours. `order` names its file, which must have been [opened](Workbench::open).
     /// A neighbour that fails is saved in `folder`.
@@ -41,9 +54,11 @@ impl Workbench {
             return Err(problem.in_file(&file).into());
         }
         order.seed = experiment.seed().unwrap_or(order.seed);
+        let skips_recovery = order.check.iter().flatten().any(|name| name.strip_prefix(EXCEPT) == Some(RECOVERS));
         let resolved = self.resolve(order)?;
         let protocol = self.protocol_of(&resolved.experiment)?;
-        let subject = protocol.subject(&resolved.checks(&protocol.properties())?);
+        let checks = resolved.checks(&protocol.properties())?;
+        let subject = protocol.subject(&checks);
         let subject = subject.ok_or_else(|| Problem::new("its protocol cannot be explored"))?;
         // Release 0.1.0 has saved only the experiment file.
         let case = json.exists().then(|| Case::read(&json)).transpose();
@@ -53,6 +68,13 @@ impl Workbench {
 
         let mut verified =
             Verified { text: verification.to_string(), verification, screen: Vec::new(), neighbour: None };
+        let unchecked = match case.as_ref().and_then(Case::property) {
+            Some(property) => Some(property).filter(|property| !checks.iter().any(|name| name == property)),
+            None => skips_recovery.then_some(RECOVERS),
+        };
+        if let Some(property) = unchecked.filter(|_| verified.verification.counterexample.is_none()) {
+            verified.withdraw(property);
+        }
         if let Some(found) = &verified.verification.counterexample {
             let violation = found.report.violations.first().map(crate::checks::recorded);
             verified.screen = screen(&found.story, violation.as_ref(), found.report.failure.as_deref(), "");
