@@ -7,7 +7,7 @@ use crate::fixes::screen_of;
 use crate::support::folder;
 
 #[test]
-fn a_deadlock_names_its_locks_and_outlasts_a_log_line_that_moves_its_site() {
+fn a_deadlock_shows_its_last_log_lines_and_outlasts_a_log_line_that_moves_its_site() {
     let folder = folder();
     fs::write(folder.path().join("accounts.py"), include_str!("accounts.py")).unwrap();
     let source = |version: &str| format!("#define VERSION {version}\n{}", include_str!("accounts.c"));
