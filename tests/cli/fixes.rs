@@ -93,6 +93,16 @@ fn verify_is_not_fooled_by_other_timing_and_confirms_a_fix() {
 }
 
 #[test]
+fn verify_tries_faults_that_the_saved_failure_lacks() {
+    let folder = folder();
+    save_tickets(folder.path());
+    // A crash is now harmless, but a duplicated reply counts twice.
+    edit(folder.path(), "IS_DURABLE = False", "IS_DURABLE = True");
+    edit(folder.path(), "self.tickets[asked]", "self.tickets[cx.now]");
+    run(folder.path(), "verify failures").expect(1).expect_stdout(&["new random faults lead to the same finding"]);
+}
+
+#[test]
 fn verify_confirms_no_fix_of_a_property_that_is_skipped_or_gone() {
     let folder = folder();
     save_tickets(folder.path());
