@@ -4,6 +4,7 @@ mod debug;
 mod fixes;
 mod instrumentation;
 mod mistakes;
+mod mutants;
 mod network;
 mod noise;
 mod strikes;

@@ -9,6 +9,7 @@ use super::args::{Choice, JsonArgs, Seeds, positive_duration, seed_range, seeds,
 use super::cluster::{self, args::ClusterArgs, args::FindingArgs, args::ReportArgs};
 use super::exhaustive::ExhaustiveArgs;
 use super::interrupt::Interrupt;
+use super::mutate::{self, MutateArgs, Mutation};
 use super::run::{chosen, print_notes};
 use super::search_report::{Reporter, RowCommand, SearchBar, previous_findings};
 use super::{CommandResult, Context, Run};
@@ -24,6 +25,7 @@ is no proof.
 Examples:
   rumormill explore compose.yaml --report report.html
   rumormill explore raft --bug always-truncates
+  rumormill explore mine.star --seeds 1..20 --mutate
   rumormill explore flood-faults --seeds 1..1000
   rumormill explore mine.star --time-budget 6h --keep-going --report night.html --junit night.xml
   rumormill explore flood-faults --seeds 1..100 --anti-entropy no
@@ -36,6 +38,8 @@ pub(crate) struct ExploreArgs {
     search: SearchArgs,
     #[command(flatten)]
     exhaustive: ExhaustiveArgs,
+    #[command(flatten)]
+    mutation: MutateArgs,
 }
 
 /// The options of a search.
@@ -78,7 +82,7 @@ impl Run for ExploreArgs {
     fn run(self, context: &Context) -> CommandResult {
         let (workbench, order) = (context.workbench()?, chosen(&self.choice)?);
         if !self.exhaustive.exhaustive {
-            return self.search.run(&workbench, &order, self.choice.threads);
+            return self.search.run(&workbench, &order, self.choice.threads, &self.mutation);
         }
         let SearchArgs { seed, time_budget, failures, json, findings, .. } = self.search;
         workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
@@ -93,7 +97,17 @@ impl SearchArgs {
         self.cluster.on.is_some() || self.cluster.shard.is_some()
     }
 
-    pub(crate) fn run(self, workbench: &Workbench, order: &Order, thread_count: Option<u32>) -> CommandResult {
+    pub(crate) fn run(
+        self,
+        workbench: &Workbench,
+        order: &Order,
+        thread_count: Option<u32>,
+        mutation: &MutateArgs,
+    ) -> CommandResult {
+        if mutation.mutate || mutation.mutant.is_some() {
+            workbench.check_mutable(order)?;
+        }
+        let workbench = &mutation.mutant.as_ref().map_or_else(|| workbench.clone(), |name| workbench.with_mutant(name));
         let workbench = &match self.snapshot_memory.or(self.no_snapshots.then_some(0)) {
             Some(bytes) => {
                 Workbench { registry: workbench.registry.clone().with_snapshot_memory(bytes), ..workbench.clone() }
@@ -125,8 +139,17 @@ impl SearchArgs {
         (effort.time_budget, effort.is_guided) = (self.time_budget, !self.no_guidance);
         let found = workbench.search(order, &search, effort, |step| bar.show(step), interrupt.flag());
         bar.clear();
+        let found = found?;
+        if let Some(name) = &mutation.mutant {
+            mutate::check_reached(name, &found)?;
+        }
         let title = experiment.as_ref().map_or(&order.experiment, |it| &it.title);
         let command = RowCommand::new(&workbench.gallery);
-        Reporter { title, command, args: &report, previous, workbench, interrupt: &interrupt }.report(&found?)
+        let reporter = Reporter { title, command, args: &report, previous, workbench, interrupt: &interrupt };
+        if mutation.mutate {
+            return Mutation { workbench, order, search: &search, effort, found: &found, interrupt: &interrupt }
+                .report(&reporter);
+        }
+        reporter.report(&found)
     }
 }

@@ -44,6 +44,7 @@ pub mod interrupt;
 mod lab;
 mod list;
 mod maelstrom;
+mod mutate;
 pub mod new;
 pub mod node;
 mod options;

@@ -13,7 +13,7 @@ use crate::{Failure, explore::ExploreArgs, run::RunArgs};
 pub(crate) const WITH_PARAMETERS: [&str; 3] = ["run", "explore", "verify"];
 
 /// Options added after the first release. Without `--on`, an experiment parameter of the same name shadows them.
-const NEWER: [&str; 22] = [
+const NEWER: [&str; 24] = [
     "accept",
     "account",
     "budgets",
@@ -24,6 +24,8 @@ const NEWER: [&str; 22] = [
     "junit",
     "keep-going",
     "memory-limit",
+    "mutant",
+    "mutate",
     "on",
     "partition",
     "previous",

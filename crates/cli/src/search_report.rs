@@ -9,7 +9,7 @@ mod row_command;
 mod table;
 
 use rumormill_core::property::labels;
-use rumormill_run::{Failure, Found, Step, TRIES_MAX, Table, Workbench};
+use rumormill_run::{Failure, Found, Mutant, Step, TRIES_MAX, Table, Workbench};
 pub(crate) use rumormill_sim::search::shell_word;
 
 use rumormill_trace::{Finding, Trend};
@@ -48,12 +48,17 @@ pub(crate) struct Reporter<'a> {
 
 impl Reporter<'_> {
     pub(crate) fn report(&self, found: &Found) -> CommandResult {
+        self.report_with(found, &[])
+    }
+
+    /// Adds the searches of mutants to a report in JSON.
+    pub(crate) fn report_with(&self, found: &Found, mutants: &[Mutant]) -> CommandResult {
         found.snapshot_obstacles.iter().for_each(|text| output::note(text));
         let args = &self.args.findings;
         let findings = findings::all(found, &self.previous, &args.accept);
         let doubt = doubt(found, &findings);
         if self.args.json.json {
-            self.print_json(found, &findings);
+            self.print_json(found, &findings, mutants);
             doubt.iter().for_each(|why| output::note(&format!("{}: {why}", output::strong("inconclusive"))));
         } else {
             found.table.iter().for_each(|table| self.print_table(table));
@@ -78,8 +83,11 @@ impl Reporter<'_> {
         })
     }
 
-    fn print_json(&self, found: &Found, findings: &[Finding]) {
+    fn print_json(&self, found: &Found, findings: &[Finding], mutants: &[Mutant]) {
         let mut document = serde_json::json!(found);
+        if !mutants.is_empty() {
+            document["mutants"] = serde_json::json!(mutants);
+        }
         document["findings"] = serde_json::json!(findings);
         for (table, (index, row)) in
             found.table.iter().flat_map(|it| std::iter::repeat(it).zip(it.rows.iter().enumerate()))

@@ -20,8 +20,8 @@ use super::{CommandResult, Context, Exit, Failure, Run, output};
 #[derive(clap::Parser)]
 #[command(mut_arg("experiment", |it| it.value_name("FAILURE").help("A saved failure (.star or .json), or a folder of them")))]
 #[command(after_help = "\
-One passing run proves little, since any change shifts the timing. A saved failure knows how often it fails with
-other timings, and this runs enough of those on today's code.
+One passing run proves little, since any change shifts the timing. A saved failure knows how often
+it fails with other timings. This runs enough of those on today's code, and then new random faults.
 The exit code is 0 when all are fixed, 1 when one still fails, and 3 when it cannot tell.
 
 Examples:

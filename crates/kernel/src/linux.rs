@@ -23,6 +23,7 @@ mod memory;
 mod omissions;
 mod prelude;
 mod process;
+mod safeguards;
 mod scheduler;
 mod sharing;
 mod signal;
@@ -54,6 +55,7 @@ pub use guest::{
 pub use process::capabilities::Privileges;
 pub use process::{Exit, Heritage, INIT, Pid, Tid};
 pub use rumormill_core::facts::fault_points::{DISK_ERROR, DISK_FULL, SPLIT_WRITE};
+pub use safeguards::Safeguard;
 pub use sharing::VolumeUpdate;
 pub use strace::Names;
 use table::Table;
@@ -87,6 +89,7 @@ pub struct Kernel {
     ipc: memory::Ipc,
     sharing: sharing::Sharing,
     omissions: omissions::Omissions,
+    safeguards: safeguards::Safeguards,
     privileges: Privileges,
     isolation: Option<Isolation>,
     /// The [`REPORT_FILE`] and what has been written to it, once there is something.
@@ -193,11 +196,13 @@ impl Kernel {
 
     /// Begins a set-up. One that is interrupted begins anew, so only its result needs to be in the journal.
     pub fn begin_setup(&mut self) {
+        self.safeguards.is_in_setup = true;
         self.files.stop_recording();
     }
 
     /// Makes the result of a set-up durable.
     pub fn end_setup(&mut self) {
+        self.safeguards.is_in_setup = false;
         self.sync();
         self.files.write_checkpoint();
     }

@@ -95,6 +95,9 @@ pub struct Found {
     /// For a Compose file that passes: what that rests on, and what was not checked, in sentences.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub basis: Vec<String>,
+    /// For servers: the syncs and locks that have mattered in some run. A [mutant](crate::Mutant) lacks one of them.
+    #[serde(rename = "safeguards", skip_serializing_if = "Vec::is_empty")]
+    pub mutants: Vec<String>,
     /// Which hosts could not be snapshotted, and why. That has only cost time.
     #[serde(skip)]
     pub snapshot_obstacles: Vec<String>,
@@ -410,6 +413,7 @@ impl Workbench {
             unsaved,
             checked: summary.properties.iter().map(ToString::to_string).collect(),
             summary,
+            mutants: prepared.protocol.mutants(),
             snapshot_obstacles: prepared.protocol.snapshot_obstacles(),
         })
     }

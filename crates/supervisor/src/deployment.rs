@@ -8,6 +8,7 @@ pub(crate) mod environment;
 pub(crate) mod etc;
 mod host;
 pub(crate) mod installation;
+mod mutants;
 pub(crate) mod nodes;
 mod own_tests;
 pub(crate) mod placeholders;
@@ -21,15 +22,16 @@ pub(crate) mod trial;
 pub(crate) mod waits;
 pub(crate) mod workload;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::{Hazards, Tactic, Tactics};
 use rumormill_core::{ParameterError, Parameters};
+use rumormill_kernel::linux::Safeguard;
 use rumormill_kernel::net::Addresses;
 
 use crate::reuse::memo::Memo;
@@ -62,6 +64,10 @@ pub struct Deployment {
     pub(crate) hazards: Option<Hazards>,
     /// Whether each read, write and sync of a server is a fault point.
     has_disk_errors: bool,
+    /// What the kernels of the servers ignore.
+    mutant: Option<Safeguard>,
+    /// Those that have mattered in any run so far.
+    pub(crate) safeguards: Mutex<BTreeSet<Safeguard>>,
     /// The CPU time after which a thread that makes no system call is in an endless loop.
     pub(crate) timeout: Duration,
     pub(crate) memo: Arc<Memo>,
@@ -84,6 +90,8 @@ impl Deployment {
             has_power_cuts: false,
             hazards: None,
             has_disk_errors: false,
+            mutant: None,
+            safeguards: Mutex::default(),
             timeout,
             memo: Arc::new(Memo::new(SNAPSHOT_BYTES)),
             runners: Runners::default(),
@@ -119,7 +127,7 @@ impl Deployment {
         container::create_all(&mut servers.hosts, folder, open)?;
         servers.settle_readiness()?;
         let own_tests = OwnTests::of(&servers)?;
-        let Servers { mut hosts, workload, power_cuts, disk_errors, write_errors, damaged_files, .. } = servers;
+        let Servers { mut hosts, workload, power_cuts, disk_errors, write_errors, damaged_files, mutant, .. } = servers;
         for host in hosts.iter_mut().filter(|host| host.container.is_none()) {
             host.copies =
                 Copies::read(&host.files, folder).map_err(|why| format!("the files of {}: {why}", host.name))?;
@@ -142,6 +150,7 @@ impl Deployment {
             has_power_cuts,
             hazards,
             has_disk_errors: disk_errors,
+            mutant: mutant.map(|name| name.parse()).transpose()?,
             own_tests,
             installation,
             ..Self::new(hosts, folder, timeout)

@@ -92,6 +92,7 @@ impl Machine {
         let is_first_life = boot.situation.incarnation == 0;
         let mut kernel = Kernel::boot(host.machine(behaviours), boot, remains);
         kernel.set_privileges(host.privileges);
+        kernel.ignore(host.mutant.clone());
         kernel.serve_names(Arc::clone(&host.names));
         if let Some(container) = host.container.as_ref().filter(|_| behaviours.has(Behaviour::DockerRuntime)) {
             kernel.isolate(container.isolation.clone());
@@ -400,6 +401,7 @@ impl Machine {
         outcome.shared_ports = kernel.shared_ports();
         outcome.is_busy = kernel.is_busy();
         outcome.may_leave_remains = kernel.may_leave_remains();
+        outcome.safeguards = kernel.take_safeguards();
         outcome.effects = kernel.take_effects();
         outcome.lines = std::mem::take(&mut program.lines);
         let Effects { packets, journal, deadline, .. } = &outcome.effects;

@@ -62,12 +62,12 @@ impl ExploreArgs {
         self.search.seeds = self.search.seeds.or(self.test_count.map(|count| Seeds::Range(1, count)));
         if self.search.is_sharded() {
             save_for_shards(&file, &source).map_err(Failure::input)?;
-            return self.search.run(&workbench.open(&file)?, &Order::new(&file), self.threads);
+            return self.search.run(&workbench.open(&file)?, &Order::new(&file), self.threads, &Default::default());
         }
         let experiment = Experiment::read(&name, source, Some(file.into()))?;
         let setup = experiment.resolve(&Values::new())?;
         workbench.gallery = workbench.gallery.with_saved(experiment, setup);
-        self.search.run(&workbench, &Order::new(&name), self.threads)
+        self.search.run(&workbench, &Order::new(&name), self.threads, &Default::default())
     }
 
     fn source(&self, options: &Options) -> String {

@@ -31,7 +31,8 @@ impl RowCommand {
 /// Leaves out the options that concern only a search. Returns `None` if the command is not `explore`.
 fn as_run(words: impl Iterator<Item = String>) -> Option<String> {
     let threads = clap::Arg::new("threads").long("threads");
-    let search = SearchArgs::augment_args(clap::Command::new("explore")).arg(threads);
+    let mutate = clap::Arg::new("mutate").long("mutate").action(clap::ArgAction::SetTrue);
+    let search = SearchArgs::augment_args(clap::Command::new("explore")).args([threads, mutate]);
     let mut words = words.peekable();
     let mut kept: Vec<String> = Vec::new();
     while let Some(word) = words.next() {
@@ -49,7 +50,9 @@ fn as_run(words: impl Iterator<Item = String>) -> Option<String> {
             kept.push("true".into());
         }
     }
-    *kept.iter_mut().find(|word| *word == "explore")? = "run".into();
+    // Only `explore` makes mutants. With one seed and one fault, it too runs just that row.
+    let is_mutant = kept.iter().any(|word| word.split('=').next() == Some("--mutant"));
+    *kept.iter_mut().find(|word| *word == "explore")? = if is_mutant { "explore" } else { "run" }.into();
     let quoted = |word: &String| if word.is_empty() { "''".into() } else { shell_word(word) };
     Some(Vec::from_iter(kept.iter().map(quoted)).join(" "))
 }

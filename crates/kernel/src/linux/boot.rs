@@ -161,6 +161,7 @@ impl Kernel {
             threads: Table::default(),
             processes: Table::default(),
             watched: Default::default(),
+            safeguards: Default::default(),
             disk_full_until: 0,
             store_scans: Default::default(),
             first_pid: 0,

@@ -347,7 +347,9 @@ impl Context<'_> {
 
     fn perform(&mut self, call: Call) -> Result<(), Stop> {
         self.watch_changes();
-        let state = match calls::dispatch(self, call) {
+        let result = calls::dispatch(self, call);
+        self.syncs = self.kernel.screen_syncs(std::mem::take(&mut self.syncs));
+        let state = match result {
             Ok(State::Ready(completion)) if !self.syncs.is_empty() => {
                 let deadline = Some(self.kernel.clocks.monotonic + self.kernel.scheduler.draw_sync_time());
                 let then = Then::Sync(std::mem::take(&mut self.syncs), completion);

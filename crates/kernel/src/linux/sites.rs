@@ -40,7 +40,7 @@ impl Kernel {
         self.is_mapped(node) || self.files.is_dirty(node)
     }
 
-    fn site_path(&self, node: Node) -> String {
+    pub(super) fn site_path(&self, node: Node) -> String {
         template_of(&self.files.name(node))
     }
 }

@@ -11,6 +11,9 @@ use rumormill_trace::RunFile;
 use super::{Registry, Runnable, own_projects, program};
 use crate::Workbench;
 
+/// The argument of `servers(..)` that names a mutant.
+pub(super) const MUTANT: &str = "mutant";
+
 type Found = Result<Arc<dyn Runnable>, Problem>;
 
 impl Registry {
@@ -30,7 +33,8 @@ impl Registry {
     }
 
     pub(super) fn load(&self, program: Program) -> Found {
-        let program = crate::cluster::localized(program);
+        let mut program = crate::cluster::localized(program);
+        program.arguments.extend(self.mutant.as_deref().map(|name| (MUTANT.into(), name.into())));
         self.programs.lock().unwrap_or_else(PoisonError::into_inner).insert(program.name.clone(), program.clone());
         let name = program.name.clone();
         let protocol = program::load(program, self.snapshot_memory, self.note).map_err(Problem::new)?;

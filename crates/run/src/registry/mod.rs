@@ -46,6 +46,8 @@ pub struct Registry {
     /// The callback for what a long search has to say before its end.
     pub(crate) note: Option<fn(&str)>,
     snapshot_memory: Option<u64>,
+    /// The sync or the lock that all servers lack.
+    mutant: Option<String>,
     /// The cluster on which real processes run, if not on this machine.
     pub(crate) cluster: Option<Arc<crate::cluster::Cluster>>,
 }
@@ -116,6 +118,14 @@ impl Registry {
         Self { snapshot_memory: Some(bytes), ..self }
     }
 
+    pub(crate) fn with_mutant(self, name: &str) -> Self {
+        Self { mutant: Some(name.into()), ..self }
+    }
+
+    pub(crate) fn silent(self) -> Self {
+        Self { warn: None, note: None, ..self }
+    }
+
     /// Returns the names of all protocols.
     pub fn names(&self) -> impl Iterator<Item = &'static str> + Clone {
         self.protocols.keys().copied()
@@ -163,6 +173,11 @@ pub trait Runnable: Send + Sync {
 
     /// Says which hosts could not be snapshotted so far, and why.
     fn snapshot_obstacles(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Names the syncs and locks of its servers that have mattered in the runs so far.
+    fn mutants(&self) -> Vec<String> {
         Vec::new()
     }
 

@@ -193,7 +193,9 @@ type Learned = Result<Map<String, Value>, String>;
 /// A command loads its experiment several times. The trial runs again only if the services or their files have changed.
 fn try_out(program: &Program, programs: &Arc<Deployment>, note: fn(&str)) -> Learned {
     static TRIALS: Mutex<BTreeMap<String, Learned>> = Mutex::new(BTreeMap::new());
-    let inputs = json!([program.arguments, programs.hashes()]).to_string();
+    // A mutant must be judged by what the original does.
+    let arguments = Vec::from_iter(program.arguments.iter().filter(|(name, _)| *name != super::lookup::MUTANT));
+    let inputs = json!([arguments, programs.hashes()]).to_string();
     let mut trials = TRIALS.lock().unwrap_or_else(PoisonError::into_inner);
     let run = || {
         note(programs.purpose_of_trial());
@@ -372,6 +374,10 @@ impl Runnable for Entry {
 
     fn snapshot_obstacles(&self) -> Vec<String> {
         self.programs.snapshot_obstacles()
+    }
+
+    fn mutants(&self) -> Vec<String> {
+        self.programs.mutants()
     }
 
     fn test_line(&self, file: &Path) -> Option<String> {

@@ -40,6 +40,7 @@ pub(crate) struct Servers {
     pub write_errors: bool,
     #[serde(default)]
     pub damaged_files: bool,
+    pub mutant: Option<String>,
     pub setup_complete: Option<bool>,
     #[serde(default)]
     pub skip_assertions: Vec<String>,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rumormill_core::Parameters;
 use rumormill_core::behaviour::{Behaviour, Behaviours};
-use rumormill_kernel::linux::{HOME, MachineSpec, Privileges, Tenant};
+use rumormill_kernel::linux::{HOME, MachineSpec, Privileges, Safeguard, Tenant};
 use rumormill_kernel::net::Addresses;
 
 use super::container::Container;
@@ -86,6 +86,8 @@ pub(crate) struct HostSpec {
     pub copies: Copies,
     pub disk_bytes: u64,
     pub has_disk_errors: bool,
+    /// What its kernel ignores.
+    pub mutant: Option<Safeguard>,
     pub is_root: bool,
     pub is_client: bool,
     pub has_jitter: bool,
@@ -236,6 +238,7 @@ impl Deployment {
             system_files,
             disk_bytes: declared.disk_bytes()?,
             has_disk_errors: self.has_disk_errors,
+            mutant: self.mutant.clone().filter(|_| declared.is_under_test()),
             is_root: declared.container.is_some() || declared.user()? == accounts::ROOT,
             is_client: declared.client,
             has_jitter: self.code.is_some(),

@@ -81,6 +81,7 @@ impl Deployment {
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = self.own_tests.warnings.clone();
         warnings.extend(self.remarks_on_tests());
+        warnings.extend(self.mutant_warning());
         let spared = (1..).zip(&self.declared).filter(|(number, host)| self.only_tests(*number, host));
         let spared = Vec::from_iter(
             spared.filter(|(number, _)| !self.victims(true).contains(number)).map(|(_, host)| host.name.as_str()),

@@ -11,7 +11,7 @@ use rumormill_core::facts::{ExitStatus, Site, Symptom};
 use rumormill_core::plan::{SiteSet, Strike};
 use rumormill_kernel::driver::{Boot, Clocks, Effects, Input};
 use rumormill_kernel::fs::Record;
-use rumormill_kernel::linux::{Pid, Remains, VolumeUpdate};
+use rumormill_kernel::linux::{Pid, Remains, Safeguard, VolumeUpdate};
 use rumormill_kernel::net::Port;
 
 use super::job::{Job, JobEnd, Purpose};
@@ -184,6 +184,8 @@ pub(crate) struct Outcome {
     pub remains: Remains,
     /// If a process has ended: the answers shortly before that Linux might not have given.
     pub recent_omissions: Vec<String>,
+    /// Those that have mattered for the first time in this life.
+    pub safeguards: Vec<Safeguard>,
     /// How the program has failed.
     pub failure: Option<Breakdown>,
 }

@@ -66,6 +66,9 @@ impl Supervised {
             self.tell_roles(|role, host| role.on_outcome(host, cx, &outcome.lines, &outcome.updates));
             self.ports.clone_from(&outcome.ports);
             self.watch_startup(cx, &outcome);
+            if !outcome.safeguards.is_empty() && config.deployment.declared(self.number).is_under_test() {
+                lock(&config.deployment.safeguards).extend(outcome.safeguards.drain(..));
+            }
 
             self.tail.omissions.clone_from(&outcome.recent_omissions);
             let Outcome { mut effects, lines, calls, fate, accepted, failure, is_busy, ended_jobs, .. } = outcome;

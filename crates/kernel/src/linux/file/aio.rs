@@ -126,7 +126,7 @@ fn submit(cx: &mut Context<'_>, id: u64, pointer: Pointer<AioRequest>) -> Result
     };
     let running = Running {
         due: cx.kernel.clocks.monotonic + cx.kernel.scheduler.draw_sync_time(),
-        syncs: std::mem::take(&mut cx.syncs),
+        syncs: cx.kernel.screen_syncs(std::mem::take(&mut cx.syncs)),
         event: AioEvent { data: request.data, request: pointer.0, result, second_result: 0 },
         event_file: event_file.map(|file| file.id),
     };

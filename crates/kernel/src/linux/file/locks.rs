@@ -108,8 +108,12 @@ impl Kernel {
         }
     }
 
-    fn conflict(&self, inode: Lockable, wanted: &Lock) -> Option<Lock> {
-        self.open.locks.get(&inode)?.conflict(wanted)
+    fn conflict(&mut self, inode: Lockable, wanted: &Lock) -> Option<Lock> {
+        let held = self.open.locks.get(&inode)?.conflict(wanted)?;
+        if let Lockable::Node(node) = inode {
+            self.note_contention(node, wanted.range.start);
+        }
+        Some(held)
     }
 
     fn unlock(&mut self, inode: Lockable, holder: Holder, range: &Range<usize>) {
@@ -171,6 +175,9 @@ impl Kernel {
 }
 
 fn acquire(cx: &mut Context<'_>, inode: Lockable, lock: Lock, waits: bool) -> Result {
+    if matches!(inode, Lockable::Node(node) if cx.kernel.ignores_lock(node, lock.range.start)) {
+        return Ok(());
+    }
     let Some(held) = cx.kernel.conflict(inode, &lock) else {
         cx.kernel.unlock(inode, lock.holder, &lock.range);
         cx.kernel.open.locks.entry(inode).or_default().add(lock);

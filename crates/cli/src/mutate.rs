@@ -1,0 +1,142 @@
+//! `rumormill explore --mutate`: says which mutants of the servers a search would have noticed.
+
+use rumormill_core::explanation::{WIDTH, fit};
+use rumormill_experiment::{Problem, did_you_mean};
+use rumormill_run::{Effort, Found, Mutant, MutantFate, Order, Search, Workbench};
+
+use super::bar::Bar;
+use super::exit::INCONCLUSIVE;
+use super::interrupt::Interrupt;
+use super::search_report::{Reporter, program, shell_word};
+use super::{CommandResult, Exit, output};
+
+/// The entry of a plan that cuts the power. No other fault shows a missing sync.
+const POWER_CUT: &str = "crash";
+
+const NO_MUTANTS: &str =
+    "there is no mutant: no server has synced a change, or has kept another process out by a file lock";
+
+#[derive(clap::Args, Default)]
+#[command(next_help_heading = "Mutants")]
+pub(crate) struct MutateArgs {
+    /// After a pass, repeat the search without each sync and file lock of the servers, and say which losses it notices
+    #[arg(long, conflicts_with_all = ["exhaustive", "keep_going", "accept", "on", "shard"])]
+    pub(crate) mutate: bool,
+    /// Search only this mutant, as in 'fsync /host/log', and explain its failure
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["mutate", "exhaustive", "on", "shard"])]
+    pub(crate) mutant: Option<String>,
+}
+
+/// Refuses the pass of a mutant that never differed from the original, as one with a misspelled name does.
+pub(crate) fn check_reached(name: &str, found: &Found) -> Result<(), Problem> {
+    let is_reached = found.mutants.iter().any(|known| known == name);
+    if is_reached || found.cancelled || !found.causes.is_empty() {
+        return Ok(());
+    }
+    let advice = did_you_mean(name, found.mutants.iter().map(String::as_str))
+        .map_or("--mutate lists the mutants".into(), |meant| format!("did you mean {}?", shell_word(meant)));
+    Err(Problem::new(format!("no run has come to `{name}`")).next(advice))
+}
+
+/// The search of the original servers, which each mutant gets too.
+pub(crate) struct Mutation<'a> {
+    pub(crate) workbench: &'a Workbench,
+    pub(crate) order: &'a Order,
+    pub(crate) search: &'a Search<'a>,
+    pub(crate) effort: Effort,
+    pub(crate) found: &'a Found,
+    pub(crate) interrupt: &'a Interrupt,
+}
+
+impl Mutation<'_> {
+    /// Reports the search of the original, and if that has passed, those of its mutants.
+    pub(crate) fn report(&self, reporter: &Reporter<'_>) -> CommandResult {
+        let found = self.found;
+        if !found.causes.is_empty() || found.inconclusive.is_some() || found.cancelled {
+            let exit = reporter.report(found);
+            output::note("no mutant was searched, because the servers must pass first as they are");
+            return exit;
+        }
+        if reporter.args.json.json {
+            reporter.report_with(found, &self.run(|_| {}))?;
+        } else {
+            reporter.report(found)?;
+            self.run_and_print();
+        }
+        Ok(self.exit())
+    }
+
+    /// Searches one mutant after the other, and passes on each result at once.
+    fn run(&self, mut report: impl FnMut(&Mutant)) -> Vec<Mutant> {
+        let names = &self.found.mutants;
+        let mut mutants = Vec::new();
+        for (done, name) in (0..).zip(names).take_while(|_| !self.interrupt.is_asked()) {
+            let bar = Bar::new();
+            bar.set(done, names.len() as u64, || format!("mutant {} of {}: {name}", done + 1, names.len()));
+            let mutant =
+                self.workbench.search_mutant(name, self.order, self.search, self.effort, self.interrupt.flag());
+            bar.clear();
+            report(&mutant);
+            mutants.push(mutant);
+        }
+        mutants
+    }
+
+    fn run_and_print(&self) {
+        let names = &self.found.mutants;
+        if names.is_empty() {
+            return;
+        }
+        let count = output::plural(names.len() as u64, "mutant");
+        output::line(&format!("\nThe same search for {count}, in which the servers lack one sync or file lock each:"));
+        let width = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
+        let mutants = self.run(|mutant| print(mutant, width));
+        self.advice(&mutants).iter().for_each(|line| output::line(line));
+    }
+
+    fn advice(&self, mutants: &[Mutant]) -> Vec<String> {
+        let noticed = mutants.iter().filter(|mutant| matches!(mutant.fate, MutantFate::Noticed { .. })).count();
+        let all = output::plural(self.found.mutants.len() as u64, "mutant");
+        let mut lines = vec![output::strong(&format!("Noticed {noticed} of {all}"))];
+        let Some(missed) = mutants.iter().find(|mutant| mutant.fate == MutantFate::Missed) else { return lines };
+        lines.push("A missed one is harmless, or else a bug that this test would pass.".into());
+        let misses_sync = mutants.iter().any(|it| it.fate == MutantFate::Missed && it.name.starts_with("fsync "));
+        let has_power_cuts = self.found.summary.activity.faults.contains_key(POWER_CUT);
+        if misses_sync && !has_power_cuts && self.found.table.is_none() {
+            lines.push("Only a power cut shows a missing sync, and no seed has had one.".into());
+        }
+        lines.push(format!("\nSearch one alone:\n    {}", command_for(&missed.name)));
+        lines
+    }
+
+    /// A missed mutant may be harmless, and so fails nothing.
+    fn exit(&self) -> Exit {
+        if self.interrupt.is_asked() {
+            return Exit::Interrupted;
+        }
+        if self.found.mutants.is_empty() {
+            output::note(&format!("{}: {NO_MUTANTS}", output::strong("inconclusive")));
+            return INCONCLUSIVE;
+        }
+        Exit::Success
+    }
+}
+
+fn print(Mutant { name, fate, runs, .. }: &Mutant, width: usize) {
+    let runs = output::plural(*runs, "run");
+    let (word, details) = match fate {
+        MutantFate::Noticed { finding } => ("noticed", format!("{finding}, after {runs}")),
+        MutantFate::Missed => ("MISSED", format!("no failure in {runs}")),
+        MutantFate::Undecided { why } => ("undecided", fit(why, WIDTH, 1).concat()),
+    };
+    output::line(&format!("  {word:9}  {name:width$}  {details}"));
+}
+
+/// Returns the user's own command, for one mutant.
+fn command_for(name: &str) -> String {
+    let word = |word: std::ffi::OsString| match &*word.to_string_lossy() {
+        "--mutate" => format!("--mutant {}", shell_word(name)),
+        other => shell_word(other),
+    };
+    Vec::from_iter([program()].into_iter().chain(std::env::args_os().skip(1).map(word))).join(" ")
+}
