@@ -140,10 +140,9 @@ impl SearchArgs {
         let found = workbench.search(order, &search, effort, |step| bar.show(step), interrupt.flag());
         bar.clear();
         let found = found?;
-        if let Some(name) = &mutation.mutant {
-            mutate::check_reached(name, &found)?;
-        }
+        mutate::check_reached(&found)?;
         let title = experiment.as_ref().map_or(&order.experiment, |it| &it.title);
+        let title = &found.mutant.as_ref().map_or_else(|| title.clone(), |name| format!("{title}, mutant `{name}`"));
         let command = RowCommand::new(&workbench.gallery);
         let reporter = Reporter { title, command, args: &report, previous, workbench, interrupt: &interrupt };
         if mutation.mutate {

@@ -19,7 +19,7 @@ const NO_MUTANTS: &str =
 #[derive(clap::Args, Default)]
 #[command(next_help_heading = "Mutants")]
 pub(crate) struct MutateArgs {
-    /// After a pass, repeat the search without each sync and file lock of the servers, and say which losses it notices
+    /// After a pass, repeat the search without each sync and file lock of the servers, and print which losses it notices
     #[arg(long, conflicts_with_all = ["exhaustive", "keep_going", "accept", "on", "shard"])]
     pub(crate) mutate: bool,
     /// Search only this mutant, as in 'fsync /host/log', and explain its failure
@@ -28,12 +28,12 @@ pub(crate) struct MutateArgs {
 }
 
 /// Refuses the pass of a mutant that never differed from the original, as one with a misspelled name does.
-pub(crate) fn check_reached(name: &str, found: &Found) -> Result<(), Problem> {
-    let is_reached = found.mutants.iter().any(|known| known == name);
-    if is_reached || found.cancelled || !found.causes.is_empty() {
+pub(crate) fn check_reached(found: &Found) -> Result<(), Problem> {
+    let has_passed = found.causes.is_empty() && !found.cancelled;
+    let Some(name) = found.mutant.as_ref().filter(|name| has_passed && !found.safeguards.contains(name)) else {
         return Ok(());
-    }
-    let advice = did_you_mean(name, found.mutants.iter().map(String::as_str))
+    };
+    let advice = did_you_mean(name, found.safeguards.iter().map(String::as_str))
         .map_or("--mutate lists the mutants".into(), |meant| format!("did you mean {}?", shell_word(meant)));
     Err(Problem::new(format!("no run has come to `{name}`")).next(advice))
 }
@@ -52,23 +52,39 @@ impl Mutation<'_> {
     /// Reports the search of the original, and if that has passed, those of its mutants.
     pub(crate) fn report(&self, reporter: &Reporter<'_>) -> CommandResult {
         let found = self.found;
+        if let Some(name) = &found.mutant {
+            let problem = Problem::new(format!("these servers already lack `{name}`"));
+            return Err(problem.next("remove `mutant` from the experiment, or search without --mutate").into());
+        }
         if !found.causes.is_empty() || found.inconclusive.is_some() || found.cancelled {
             let exit = reporter.report(found);
             output::note("no mutant was searched, because the servers must pass first as they are");
             return exit;
         }
-        if reporter.args.json.json {
-            reporter.report_with(found, &self.run(|_| {}))?;
-        } else {
+        let is_json = reporter.args.json.json;
+        if !is_json {
             reporter.report(found)?;
-            self.run_and_print();
+        }
+        let mutants = self.search_all(!is_json);
+        if let Some(MutantFate::BreaksOriginal { found }) = mutants.last().map(|mutant| &mutant.fate) {
+            return reporter.report_with(found, &mutants);
+        }
+        if is_json {
+            reporter.report_with(found, &mutants)?;
+        } else if !mutants.is_empty() {
+            self.advice(&mutants).iter().for_each(|line| output::line(line));
         }
         Ok(self.exit())
     }
 
-    /// Searches one mutant after the other, and passes on each result at once.
-    fn run(&self, mut report: impl FnMut(&Mutant)) -> Vec<Mutant> {
-        let names = &self.found.mutants;
+    /// Searches one mutant after the other, until one reveals a bug of the original.
+    fn search_all(&self, prints: bool) -> Vec<Mutant> {
+        let names = &self.found.safeguards;
+        if prints && !names.is_empty() {
+            let count = output::plural(names.len() as u64, "mutant");
+            output::line(&format!("\nThe same search for {count}, in which the servers lack one sync or lock each:"));
+        }
+        let width = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
         let mut mutants = Vec::new();
         for (done, name) in (0..).zip(names).take_while(|_| !self.interrupt.is_asked()) {
             let bar = Bar::new();
@@ -76,36 +92,33 @@ impl Mutation<'_> {
             let mutant =
                 self.workbench.search_mutant(name, self.order, self.search, self.effort, self.interrupt.flag());
             bar.clear();
-            report(&mutant);
+            if prints {
+                print(&mutant, width);
+            }
+            let breaks_original = matches!(mutant.fate, MutantFate::BreaksOriginal { .. });
             mutants.push(mutant);
+            if breaks_original {
+                break;
+            }
         }
         mutants
     }
 
-    fn run_and_print(&self) {
-        let names = &self.found.mutants;
-        if names.is_empty() {
-            return;
-        }
-        let count = output::plural(names.len() as u64, "mutant");
-        output::line(&format!("\nThe same search for {count}, in which the servers lack one sync or file lock each:"));
-        let width = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
-        let mutants = self.run(|mutant| print(mutant, width));
-        self.advice(&mutants).iter().for_each(|line| output::line(line));
-    }
-
     fn advice(&self, mutants: &[Mutant]) -> Vec<String> {
         let noticed = mutants.iter().filter(|mutant| matches!(mutant.fate, MutantFate::Noticed { .. })).count();
-        let all = output::plural(self.found.mutants.len() as u64, "mutant");
+        let all = output::plural(self.found.safeguards.len() as u64, "mutant");
         let mut lines = vec![output::strong(&format!("Noticed {noticed} of {all}"))];
-        let Some(missed) = mutants.iter().find(|mutant| mutant.fate == MutantFate::Missed) else { return lines };
+        let missed = Vec::from_iter(mutants.iter().filter(|mutant| mutant.fate == MutantFate::Missed));
+        let Some(first) = missed.first() else { return lines };
         lines.push("A missed one is harmless, or else a bug that this test would pass.".into());
-        let misses_sync = mutants.iter().any(|it| it.fate == MutantFate::Missed && it.name.starts_with("fsync "));
-        let has_power_cuts = self.found.summary.activity.faults.contains_key(POWER_CUT);
-        if misses_sync && !has_power_cuts && self.found.table.is_none() {
+        let misses_sync = missed.iter().any(|mutant| !mutant.name.starts_with("lock "));
+        let rows = self.found.table.iter().flat_map(|table| &table.rows);
+        let has_power_cuts = self.found.summary.activity.faults.contains_key(POWER_CUT)
+            || rows.into_iter().any(|row| row.fault.starts_with("power off"));
+        if misses_sync && !has_power_cuts {
             lines.push("Only a power cut shows a missing sync, and no seed has had one.".into());
         }
-        lines.push(format!("\nSearch one alone:\n    {}", command_for(&missed.name)));
+        lines.push(format!("\nSearch one alone:\n    {}", command_for(&first.name)));
         lines
     }
 
@@ -114,7 +127,7 @@ impl Mutation<'_> {
         if self.interrupt.is_asked() {
             return Exit::Interrupted;
         }
-        if self.found.mutants.is_empty() {
+        if self.found.safeguards.is_empty() {
             output::note(&format!("{}: {NO_MUTANTS}", output::strong("inconclusive")));
             return INCONCLUSIVE;
         }
@@ -128,6 +141,7 @@ fn print(Mutant { name, fate, runs, .. }: &Mutant, width: usize) {
         MutantFate::Noticed { finding } => ("noticed", format!("{finding}, after {runs}")),
         MutantFate::Missed => ("MISSED", format!("no failure in {runs}")),
         MutantFate::Undecided { why } => ("undecided", fit(why, WIDTH, 1).concat()),
+        MutantFate::BreaksOriginal { .. } => ("undecided", "its faults also break the servers as they are:\n".into()),
     };
     output::line(&format!("  {word:9}  {name:width$}  {details}"));
 }

@@ -55,7 +55,7 @@ pub use guest::{
 pub use process::capabilities::Privileges;
 pub use process::{Exit, Heritage, INIT, Pid, Tid};
 pub use rumormill_core::facts::fault_points::{DISK_ERROR, DISK_FULL, SPLIT_WRITE};
-pub use safeguards::Safeguard;
+pub use safeguards::{Safeguard, SafeguardsUsed};
 pub use sharing::VolumeUpdate;
 pub use strace::Names;
 use table::Table;

@@ -96,8 +96,11 @@ pub struct Found {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub basis: Vec<String>,
     /// For servers: the syncs and locks that have mattered in some run. A [mutant](crate::Mutant) lacks one of them.
-    #[serde(rename = "safeguards", skip_serializing_if = "Vec::is_empty")]
-    pub mutants: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub safeguards: Vec<String>,
+    /// The one that the servers of this search have lacked.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mutant: Option<String>,
     /// Which hosts could not be snapshotted, and why. That has only cost time.
     #[serde(skip)]
     pub snapshot_obstacles: Vec<String>,
@@ -245,7 +248,7 @@ impl Prepared {
         save(&self.variants.of_settings(&settings), self.protocol.program(), run, folder)
     }
 
-    fn subject(&self) -> Result<search::Subject, Problem> {
+    pub(crate) fn subject(&self) -> Result<search::Subject, Problem> {
         self.protocol.subject(&self.checked).ok_or_else(|| Problem::new("this protocol cannot be explored"))
     }
 
@@ -413,7 +416,8 @@ impl Workbench {
             unsaved,
             checked: summary.properties.iter().map(ToString::to_string).collect(),
             summary,
-            mutants: prepared.protocol.mutants(),
+            safeguards: prepared.protocol.mutants(),
+            mutant: prepared.protocol.mutant(),
             snapshot_obstacles: prepared.protocol.snapshot_obstacles(),
         })
     }

@@ -3,13 +3,18 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rumormill_experiment::{Problem, Problems, ProgramKind};
-use rumormill_sim::search::{Finding, Findings, Progress};
+use rumormill_sim::Settings;
+use rumormill_sim::search::{self, Finding, Findings, Progress};
 use serde::Serialize;
 
-use crate::{Effort, Order, Search, Workbench};
+use crate::{Effort, Found, Order, Search, Workbench};
+
+/// How often the original servers get the plan that has broken a mutant. A mutant has another timing, and so may have
+/// met a bug of the original by luck. Each further seed gives that plan yet another timing.
+const CONTROL_SEEDS: u64 = 8;
 
 /// The result of [`Workbench::search_mutant`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Mutant {
     /// What the kernel has ignored, such as `fsync /host/wal/#.log`.
@@ -22,10 +27,10 @@ pub struct Mutant {
 }
 
 /// Whether the search of a mutant has failed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(tag = "fate", rename_all = "snake_case")]
 pub enum MutantFate {
-    /// A run has failed.
+    /// A run has failed, and its plan does not break the original servers.
     Noticed {
         /// The name of the finding.
         finding: String,
@@ -37,26 +42,24 @@ pub enum MutantFate {
         /// The reason.
         why: String,
     },
+    /// A run has failed, and its plan also breaks the original servers.
+    BreaksOriginal {
+        /// Their failure, which is shrunk and saved.
+        #[serde(skip)]
+        found: Box<Found>,
+    },
 }
 
-impl MutantFate {
-    fn of(findings: &Findings, is_interrupted: bool) -> Self {
-        let undecided = |why: &str| Self::Undecided { why: why.into() };
-        match (&findings.finding, &findings.inconclusive) {
-            (Some(Finding::Counterexample(found)), _) => Self::Noticed { finding: found.name() },
-            (Some(Finding::Nondeterminism { text, .. } | Finding::Invalid { text, .. }), _) => undecided(text),
-            _ if is_interrupted => undecided("interrupted"),
-            (None, Some(inconclusive)) => undecided(&inconclusive.text),
-            _ if runs_of(findings) == 0 => undecided("no run ended within the time budget"),
-            (None, None) => Self::Missed,
-        }
-    }
+fn undecided(why: impl ToString) -> MutantFate {
+    MutantFate::Undecided { why: why.to_string() }
 }
 
 fn runs_of(findings: &Findings) -> u64 {
     let rows = findings.table.iter().flat_map(|table| &table.rows).filter(|row| row.failure.is_none()).count();
     findings.summary.seeds + findings.summary.branches + rows as u64 + u64::from(findings.finding.is_some())
 }
+
+fn quiet(_: Progress<'_>) {}
 
 impl Workbench {
     /// Checks that an experiment can have mutants.
@@ -72,7 +75,7 @@ impl Workbench {
         Err(problem.next("search it without --mutate and --mutant").in_file(experiment.file()).into())
     }
 
-    /// Returns a workbench whose servers all lack this sync or lock: one of [`Found::mutants`](crate::Found::mutants).
+    /// Returns a workbench whose servers all lack this sync or lock: one of [`Found::safeguards`].
     #[must_use]
     pub fn with_mutant(&self, name: &str) -> Self {
         Self { registry: self.registry.clone().with_mutant(name), ..self.clone() }
@@ -88,20 +91,61 @@ impl Workbench {
         effort: Effort,
         cancel: &AtomicBool,
     ) -> Mutant {
-        let run = || -> Result<Findings, Problems> {
-            // The search of the original has said all that there is to say about the experiment.
-            let workbench = Self { registry: self.registry.clone().with_mutant(name).silent(), ..self.clone() };
-            let prepared = workbench.prepare_search(order, *search.seeds.start())?;
-            let quiet = |_: Progress<'_>| {};
-            let part = prepared.search(search, effort)?.watch(quiet, cancel).run_part(search.seeds.clone());
-            // A search that is cancelled does not shrink its failure.
-            let is_over = AtomicBool::new(part.has_failure());
-            Ok(prepared.search(search, effort)?.watch(quiet, &is_over).merge(vec![part]))
+        // The search of the original has said all that there is to say about the experiment.
+        let original = Self { registry: self.registry.clone().silent(), ..self.clone() };
+        let findings = match original.with_mutant(name).search_unshrunk(order, search, effort, cancel) {
+            Ok(findings) => findings,
+            Err(problems) => return Mutant { name: name.into(), fate: undecided(problems), runs: 0 },
         };
-        let (fate, runs) = match run() {
-            Ok(findings) => (MutantFate::of(&findings, cancel.load(Ordering::Relaxed)), runs_of(&findings)),
-            Err(problems) => (MutantFate::Undecided { why: problems.to_string() }, 0),
+        let runs = runs_of(&findings);
+        let is_interrupted = || cancel.load(Ordering::Relaxed);
+        let fate = match (findings.finding, findings.inconclusive) {
+            (Some(Finding::Counterexample(failure)), _) => {
+                match original.control(&failure.settings, order, search, cancel) {
+                    Ok(Some(found)) => MutantFate::BreaksOriginal { found: found.into() },
+                    Ok(None) if is_interrupted() => undecided("interrupted"),
+                    Ok(None) => MutantFate::Noticed { finding: failure.name() },
+                    Err(problems) => undecided(problems),
+                }
+            }
+            (Some(Finding::Nondeterminism { text, .. } | Finding::Invalid { text, .. }), _) => undecided(text),
+            _ if is_interrupted() => undecided("interrupted"),
+            (None, Some(inconclusive)) => undecided(inconclusive.text),
+            _ if runs == 0 => undecided("no run ended within the time budget"),
+            (None, None) => MutantFate::Missed,
         };
         Mutant { name: name.into(), fate, runs }
+    }
+
+    fn search_unshrunk(
+        &self,
+        order: &Order,
+        search: &Search<'_>,
+        effort: Effort,
+        cancel: &AtomicBool,
+    ) -> Result<Findings, Problems> {
+        let prepared = self.prepare_search(order, *search.seeds.start())?;
+        let part = prepared.search(search, effort)?.watch(quiet, cancel).run_part(search.seeds.clone());
+        // A search that is cancelled does not shrink its failure.
+        let is_over = AtomicBool::new(part.has_failure());
+        Ok(prepared.search(search, effort)?.watch(quiet, &is_over).merge(vec![part]))
+    }
+
+    /// Returns a failure of the servers as they are, under the concrete plan of a mutant's failure.
+    fn control(
+        &self,
+        failing: &Settings,
+        order: &Order,
+        search: &Search<'_>,
+        cancel: &AtomicBool,
+    ) -> Result<Option<Found>, Problems> {
+        let subject = self.prepare_search(order, *search.seeds.start())?.subject()?;
+        let seeds = failing.seed..=failing.seed.saturating_add(CONTROL_SEEDS - 1);
+        let control = search::Search::of(subject, seeds, |_| failing.clone());
+        let findings = control.threads(search.threads).guided(false).watch(quiet, cancel).run();
+        if !matches!(findings.finding, Some(Finding::Counterexample(_))) {
+            return Ok(None);
+        }
+        self.explore_by(order, search, Effort::default(), &|_| {}, cancel, &mut |_| findings.clone()).map(Some)
     }
 }

@@ -22,7 +22,7 @@ pub(crate) mod trial;
 pub(crate) mod waits;
 pub(crate) mod workload;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -31,7 +31,7 @@ use std::time::Duration;
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::{Hazards, Tactic, Tactics};
 use rumormill_core::{ParameterError, Parameters};
-use rumormill_kernel::linux::Safeguard;
+use rumormill_kernel::linux::{Safeguard, SafeguardsUsed};
 use rumormill_kernel::net::Addresses;
 
 use crate::reuse::memo::Memo;
@@ -67,7 +67,7 @@ pub struct Deployment {
     /// What the kernels of the servers ignore.
     mutant: Option<Safeguard>,
     /// Those that have mattered in any run so far.
-    pub(crate) safeguards: Mutex<BTreeSet<Safeguard>>,
+    pub(crate) safeguards: Mutex<SafeguardsUsed>,
     /// The CPU time after which a thread that makes no system call is in an endless loop.
     pub(crate) timeout: Duration,
     pub(crate) memo: Arc<Memo>,

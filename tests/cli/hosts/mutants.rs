@@ -42,6 +42,7 @@ fn a_test_without_power_cuts_is_told_why_it_misses_syncs() {
 fn the_failure_of_one_mutant_is_saved_with_it() {
     let folder = counter("power_cut");
     let found = rumormill(folder.path(), &format!("{SEARCH} --mutant 'fsync /host/data' --json")).expect(1).json();
+    assert_eq!(found["mutant"], "fsync /host/data");
     let file = found["failure"]["file"].as_str().unwrap();
     let replay = rumormill(folder.path(), &format!("run --no-record {file}")).expect(1);
     replay.expect_stderr(&["this is a mutant", "fsync /host/data"]).expect_stdout(&["SIGABRT"]);
@@ -53,6 +54,8 @@ fn a_mutant_that_is_misspelled_or_impossible_is_refused() {
     let refused = |words: &str, why: &str| _ = rumormill(folder.path(), words).expect(2).expect_stderr(&[why]);
     refused(&format!("{SEARCH} --mutant 'fsync /host/date'"), "did you mean 'fsync /host/data'?");
     refused(&format!("{SEARCH} --mutant data"), "write `fsync PATH` or `lock PATH`");
+    write(folder.path(), r#"[host("db", ["./counter"])], mutant = "lock /host/7""#, "at('1s', wait())");
+    refused(SEARCH, "no run has come to `lock /host/#`");
     refused("explore raft --mutate", "only servers(..) and Compose files have mutants");
 }
 
@@ -65,4 +68,36 @@ fn there_is_no_score_without_a_pass_or_without_a_mutant() {
     };
     search("echo 1 >file; sync file; exit 7").expect(1).expect_stderr(&["no mutant was searched"]);
     search("echo 1 >file").expect(3).expect_stderr(&["there is no mutant"]);
+}
+
+#[test]
+fn files_with_random_names_are_one_mutant_and_a_sync_of_all_is_another() {
+    let folder = folder();
+    let script = "import os, tempfile, time\n\
+                  assert not os.path.exists('state') or open('state').read() == 'whole'\n\
+                  for _ in range(20):\n  \
+                  file, name = tempfile.mkstemp(dir='.'); os.write(file, b'whole'); os.fsync(file); os.rename(name, 'state')\n\
+                  os.fsync(os.open('.', os.O_RDONLY)); time.sleep(2); os.sync()";
+    let faults = "at('0s', file_system('strict')), at('1s', crash('db')), at('1s', restart('db')), at('5s', wait())";
+    write(folder.path(), &format!("[host('db', ['python3', '-Sc', {script:?}])]"), faults);
+    let found = rumormill(folder.path(), "explore t.star --seeds 1..4 --mutate --json").expect(0).json();
+    assert_eq!(found["safeguards"], json!(["sync", "fsync /host", "fsync new files in /host"]));
+    assert_eq!(found["mutants"][2]["fate"], "noticed", "{found}");
+}
+
+#[test]
+fn a_bug_that_a_mutant_meets_by_luck_is_blamed_on_the_original() {
+    let folder = folder();
+    // The original takes time to sync, and then fails by chance. The mutant always fails.
+    let script = "import os, time\n\
+                  log = os.open('log', os.O_CREAT | os.O_WRONLY); os.write(log, b'1'); began = time.monotonic()\n\
+                  os.fsync(log); assert time.monotonic() - began > 1e-5 and os.urandom(1)[0] < 150";
+    write(folder.path(), &format!("[host('db', ['python3', '-Sc', {script:?}])]"), "at('1s', wait())");
+    let search =
+        |seed: u64, options: &str| rumormill(folder.path(), &format!("explore t.star --seed {seed} {options}"));
+    let lucky = (1..20).find(|seed| search(*seed, "--json --failures other").json()["failure"].is_null()).unwrap();
+    let found = search(lucky, "--mutate --json").expect(1).json();
+    assert_eq!(found["mutants"][0]["fate"], "breaks_original");
+    let replay = format!("run --no-record {}", found["failure"]["file"].as_str().unwrap());
+    assert!(!rumormill(folder.path(), &replay).expect(1).err.contains("mutant"));
 }

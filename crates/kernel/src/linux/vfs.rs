@@ -34,6 +34,8 @@ impl Place {
 pub struct ActiveInode {
     references: u32,
     pub mirror: Option<Mirror>,
+    /// Whether it has been in use ever since its creation with `O_EXCL`.
+    pub is_created_exclusively: bool,
 }
 
 impl ActiveInode {

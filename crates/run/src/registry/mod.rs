@@ -181,6 +181,11 @@ pub trait Runnable: Send + Sync {
         Vec::new()
     }
 
+    /// Names the one that its servers lack, if they are a mutant.
+    fn mutant(&self) -> Option<String> {
+        None
+    }
+
     /// Returns what the search of a Compose file needs to know of its services.
     #[doc(hidden)]
     fn services(&self, parameters: &Parameters) -> crate::Services {

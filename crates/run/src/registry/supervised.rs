@@ -380,6 +380,10 @@ impl Runnable for Entry {
         self.programs.mutants()
     }
 
+    fn mutant(&self) -> Option<String> {
+        self.programs.mutant()
+    }
+
     fn test_line(&self, file: &Path) -> Option<String> {
         Some(format!("rumormill verify {}", shell_word(&format!("{}.star", file.display()))))
     }

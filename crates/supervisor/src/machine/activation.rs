@@ -11,7 +11,7 @@ use rumormill_core::facts::{ExitStatus, Site, Symptom};
 use rumormill_core::plan::{SiteSet, Strike};
 use rumormill_kernel::driver::{Boot, Clocks, Effects, Input};
 use rumormill_kernel::fs::Record;
-use rumormill_kernel::linux::{Pid, Remains, Safeguard, VolumeUpdate};
+use rumormill_kernel::linux::{Pid, Remains, SafeguardsUsed, VolumeUpdate};
 use rumormill_kernel::net::Port;
 
 use super::job::{Job, JobEnd, Purpose};
@@ -185,7 +185,7 @@ pub(crate) struct Outcome {
     /// If a process has ended: the answers shortly before that Linux might not have given.
     pub recent_omissions: Vec<String>,
     /// Those that have mattered for the first time in this life.
-    pub safeguards: Vec<Safeguard>,
+    pub safeguards: SafeguardsUsed,
     /// How the program has failed.
     pub failure: Option<Breakdown>,
 }

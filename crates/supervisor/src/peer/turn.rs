@@ -67,7 +67,7 @@ impl Supervised {
             self.ports.clone_from(&outcome.ports);
             self.watch_startup(cx, &outcome);
             if !outcome.safeguards.is_empty() && config.deployment.declared(self.number).is_under_test() {
-                lock(&config.deployment.safeguards).extend(outcome.safeguards.drain(..));
+                lock(&config.deployment.safeguards).merge(std::mem::take(&mut outcome.safeguards));
             }
 
             self.tail.omissions.clone_from(&outcome.recent_omissions);

@@ -76,7 +76,9 @@ fn open(cx: &mut Context<'_>, directory: Fd, path: Text, How { flags, mode, rest
         ensure(creates, ENOENT)?;
         // A new file can be opened in a way that its own mode forbids.
         let node = cx.create(resolved, FileType::Regular, mode, b"")?;
-        return Ok(open_regular(cx, node, flags));
+        let file = open_regular(cx, node, flags);
+        cx.kernel.inodes.get_mut(&node).into_iter().for_each(|inode| inode.is_created_exclusively = is_exclusive);
+        return Ok(file);
     };
     ensure(!is_exclusive, EEXIST)?;
     let is_directory = cx.is_directory(&place);
