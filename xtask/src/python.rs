@@ -46,7 +46,7 @@ fn source_groups() -> Result<Vec<Vec<PathBuf>>> {
     let mut folders = workloads.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
     folders.retain(|folder| folder.is_dir());
     folders.sort();
-    folders.push("benches/server-bugs".into());
+    folders.extend(["benches/mutants", "benches/server-bugs"].map(PathBuf::from));
     let apart = folders.into_iter().map(|folder| vec!["python/rumormill".into(), folder]);
     let shared = ["pack.py", "base_images.py", "common"].map(|name| PathBuf::from("examples/compose").join(name));
     let compose = COMPOSE_EXAMPLES.map(|folder| [&shared[..], &[folder.into()]].concat());

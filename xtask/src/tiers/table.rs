@@ -54,6 +54,7 @@ pub const CI: &[&str] = &[
     "page",
     "python test_asyncio.py::test_a_search_of_the_aiohttp_example",
     "python test_asyncio.py::test_an_example_passes",
+    "python test_mutants.py",
     "python test_server_bugs.py",
     // The rest of `crates/`.
     "rumormill::cli",
@@ -86,6 +87,8 @@ pub const CI: &[&str] = &[
     "rumormill-bugs::search",
     "rumormill-examples",
     "rumormill-fuzz::smoke",
+    "rumormill-mutate::bin/mutate",
+    "rumormill-switch",
     // The features of the built-in systems.
     "rumormill::servers",
     "rumormill::servers cluster::services::",
@@ -112,6 +115,7 @@ pub const FULL: &[&str] = &[
     "rumormill::cli real_servers::zookeeper_",
     // Long searches, of which a shorter one is in another tier.
     "gossip-tokio::simulation the_register_is_linearizable",
+    "python test_mutants.py::test_real_mutants",
     "python test_server_bugs.py::test_a_bug_is_found_only_with_its_tactics",
     "rumormill::cli containers::examples::the_whole_shop::",
     "rumormill::cli containers::examples::the_small_queue_runs_a_job_twice",

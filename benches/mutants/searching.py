@@ -1,0 +1,1 @@
+../server-bugs/searching.py
