@@ -178,9 +178,17 @@ def build(is_baseline: bool) -> Engine:
     hot_crates = [package, "rumormill-examples", "rumormill-deep-bugs", *LIBRARIES]
     levels = [f"--config=profile.release.package.{crate}.opt-level=3" for crate in hot_crates]
     output_of(
-        "cargo", "build", "--quiet", "--release", f"--package={package}", "--features=libraries", *levels, cwd=tree
+        "cargo",
+        "build",
+        "--quiet",
+        "--release",
+        f"--package={package}",
+        "--examples",
+        "--features=libraries",
+        *levels,
+        cwd=tree,
     )
-    shutil.copy(tree / "target/release/mutant-search", search)
+    shutil.copy(tree / "target/release/examples/mutant-search", search)
 
     binary = FOLDER / name / "rumormill" if is_baseline else Path(RUMORMILL)
     if is_baseline and not binary.exists():
