@@ -79,13 +79,13 @@ def candidates_of_server(engine: Engine, server: str) -> list[str]:
 def pass_without_faults(engine: Engine, journal: Journal, broken: Broken, limits: tuple[int, int]) -> Broken:
     seeds, budget = limits
     results = {mutant: journal.run(engine, Trial(mutant, "calm", FIRST_SEED, budget, seeds)) for mutant in broken}
-    return {mutant: broken[mutant] for mutant, result in results.items() if result.has_passed_within(budget)}
+    return {mutant: broken[mutant] for mutant, result in results.items() if result.has_passed}
 
 
 def screen_protocol(engine: Engine, journal: Journal, protocol: str) -> Broken:
     def is_hard(mutant: str) -> bool:
         trial = Trial(mutant, "unguided", FIRST_SEED, EASY_BUDGET, EASY_SEEDS)
-        return journal.run(engine, trial).has_passed_within(EASY_BUDGET)
+        return journal.run(engine, trial).has_passed
 
     hard = sorted(filter(is_hard, differing_in_protocol(engine, protocol)), key=hash_of)
     broken: Broken = {}

@@ -49,10 +49,8 @@ class Result:
     failure: str | None = None
     # Why the search has ended early without a verdict.
     error: str | None = None
-
-    def has_passed_within(self, budget: float) -> bool:
-        """Whether all its seeds have passed. The time that is reported can be a little less than the timer's."""
-        return not self.failure and not self.error and self.cpu < 0.95 * budget
+    # Whether all its seeds have passed within the budget.
+    has_passed: bool = False
 
 
 def protocol_command(engine: Engine, trial: Trial) -> list[str]:
@@ -76,7 +74,9 @@ def search_protocol(engine: Engine, trial: Trial) -> Result:
     cpu = usage.ru_utime + usage.ru_stime
     if child.returncode == 1:
         return Result(cpu, failure=last_line)
-    return Result(cpu, error=None if child.returncode in (0, -signal.SIGPROF) else f"{child.returncode}: {last_line}")
+    if child.returncode in (0, -signal.SIGPROF):
+        return Result(cpu, has_passed=child.returncode == 0)
+    return Result(cpu, error=f"{child.returncode}: {last_line}")
 
 
 def search_server(engine: Engine, trial: Trial) -> Result:
@@ -90,8 +90,9 @@ def search_server(engine: Engine, trial: Trial) -> Result:
         report = report_in(output)
     if is_found:
         return Result(command.cpu, failure=property_in(command.errors))
-    has_passed = not command.has_ended or ("summary" in report and not report["nondeterminism"])
-    return Result(command.cpu, error=None if has_passed else command.errors.strip()[-300:])
+    if not command.has_ended or ("summary" in report and not report["nondeterminism"]):
+        return Result(command.cpu, has_passed=command.has_ended)
+    return Result(command.cpu, error=command.errors.strip()[-300:] or "the runs of one seed differ")
 
 
 def property_in(announcement: str) -> str:

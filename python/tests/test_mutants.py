@@ -69,7 +69,7 @@ def test_a_search_ends_with_its_budget_and_runs_only_once(tmp_path, monkeypatch)
         return [trials.Journal().run(engine, Trial(mutant, "guided", 1, budget=0.3)) for mutant in candidates]
 
     first = results()
-    endings = [(it.failure, it.error, it.has_passed_within(0.3)) for it in first]
+    endings = [(it.failure, it.error, it.has_passed) for it in first]
     assert endings == [
         ("agreement", None, False),
         (None, None, False),
