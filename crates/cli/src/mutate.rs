@@ -74,7 +74,7 @@ impl Mutation<'_> {
         } else if !mutants.is_empty() {
             self.advice(&mutants).iter().for_each(|line| output::line(line));
         }
-        Ok(self.exit())
+        Ok(self.exit(&mutants))
     }
 
     /// Searches one mutant after the other, until one reveals a bug of the original.
@@ -122,13 +122,22 @@ impl Mutation<'_> {
         lines
     }
 
-    /// A missed mutant may be harmless, and so fails nothing.
-    fn exit(&self) -> Exit {
+    /// A missed mutant may be harmless, and so fails nothing. One without a verdict leaves the measurement incomplete.
+    fn exit(&self, mutants: &[Mutant]) -> Exit {
         if self.interrupt.is_asked() {
             return Exit::Interrupted;
         }
         if self.found.safeguards.is_empty() {
             output::note(&format!("{}: {NO_MUTANTS}", output::strong("inconclusive")));
+            return INCONCLUSIVE;
+        }
+        let undecided = mutants.iter().filter(|mutant| matches!(mutant.fate, MutantFate::Undecided { .. })).count();
+        if undecided > 0 {
+            let count = output::plural(undecided as u64, "mutant");
+            output::note(&format!(
+                "{}: {count} got no verdict; --mutant NAME says why",
+                output::strong("inconclusive")
+            ));
             return INCONCLUSIVE;
         }
         Exit::Success

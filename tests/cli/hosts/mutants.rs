@@ -101,3 +101,15 @@ fn a_bug_that_a_mutant_meets_by_luck_is_blamed_on_the_original() {
     let replay = format!("run --no-record {}", found["failure"]["file"].as_str().unwrap());
     assert!(!rumormill(folder.path(), &replay).expect(1).err.contains("mutant"));
 }
+
+#[test]
+fn a_mutant_without_a_verdict_makes_the_search_inconclusive() {
+    let folder = folder();
+    // The mutant's sync takes no time, and so it never gets ready.
+    let script = "import os, time\n\
+                  log = os.open('log', os.O_CREAT | os.O_WRONLY); os.write(log, b'1'); began = time.monotonic()\n\
+                  os.fsync(log); print('up' if time.monotonic() - began > 1e-5 else '', flush=True); time.sleep(9999)";
+    write(folder.path(), &format!("[host('db', ['python3', '-Sc', {script:?}], ready = 'up')]"), "at('1s', wait())");
+    let output = rumormill(folder.path(), "explore t.star --seeds 1..2 --mutate").expect(3);
+    output.expect_stderr(&["1 mutant got no verdict"]).expect_stdout(&["undecided  fsync /host/log"]);
+}
