@@ -68,7 +68,7 @@ impl FromStr for Safeguard {
     }
 }
 
-/// The safeguards that have mattered: a sync that had something to write, or a lock that kept somebody out.
+/// The safeguards that have mattered: a sync that had changes to write, or a lock that met a conflicting one.
 ///
 /// Each is filed under the wider one that takes its place if it has too many siblings, or else under itself.
 #[derive(Clone, Default)]
