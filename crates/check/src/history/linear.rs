@@ -15,6 +15,7 @@
 
 mod deprecated;
 mod keys;
+mod memo;
 mod model;
 mod search;
 mod witness;

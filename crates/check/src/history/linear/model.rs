@@ -34,6 +34,19 @@ pub trait Model {
         false
     }
 
+    /// Returns whether the operation may lead to any state at all. Returning `true` is always safe, but slows the search.
+    fn is_overwrite(&self, operation: &Self::Operation) -> bool {
+        let _ = operation;
+        true
+    }
+
+    /// Returns whether operations that are no overwrites may lead from a state to one that allows this answered
+    /// operation. Returning `true` is always safe, but slows the search.
+    fn may_lead_to(&self, state: &Self::State, operation: &Self::Operation) -> bool {
+        let _ = (state, operation);
+        true
+    }
+
     /// Describes the operation as a verb phrase: `read x = 5`.
     fn deed(&self, operation: &Self::Operation) -> String;
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use rumormill_core::Instant;
 
 use super::super::OperationId;
+use super::memo::{Linearized, Memo};
 use super::{Model, Timed};
 
 /// The memory limit of one search in 8-byte words (64 MiB), excluding the model's states. A memoized configuration
@@ -13,6 +14,10 @@ pub const REMEMBERED_MAX: usize = 1 << 23;
 
 /// The fixed size of a memoized configuration in 8-byte words, excluding its variable-length vectors.
 const CONFIGURATION_WORDS: usize = 12;
+
+/// How far the search looks for a result that rules out a state. A long history without overwrites would otherwise
+/// take quadratic time.
+const LOOKAHEAD_EVENTS: usize = 64;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Found {
@@ -28,16 +33,6 @@ pub(crate) enum Found {
 enum Event {
     Invoked(usize),
     Returned(usize),
-}
-
-/// A memoized configuration: the set of linearized completed operations, and the state after them.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Configuration<S> {
-    /// The number of leading completed operations, in invocation order, that have all been linearized.
-    upto: usize,
-    /// A bit set of the linearized operations beyond the first `upto`.
-    further: Vec<u64>,
-    state: S,
 }
 
 /// Searches for an order of the operations in which the model allows all their results.
@@ -61,13 +56,14 @@ struct Search<'s, M: Model> {
     after: Vec<Option<usize>>,
     /// For each completed operation, the number of completed operations that were invoked before it returned.
     overlap: Vec<usize>,
+    /// Whether some concurrent operation is like it.
+    has_twin: Vec<bool>,
     events: List,
     taken: Vec<bool>,
     /// The first completed operation that is not linearized.
     upto: usize,
     pending: Vec<usize>,
-    /// The memo table: for each visited configuration, the sets of pending operations linearized on the way to it.
-    tried: BTreeMap<Configuration<M::State>, Vec<Vec<usize>>>,
+    tried: Memo<M::State>,
     memory_used: usize,
 }
 
@@ -80,16 +76,18 @@ impl<'s, M: Model> Search<'s, M> {
         let overlap = operations[..completed].iter().map(|operation| {
             operations[..completed].partition_point(|other| Some(other.invoked) <= operation.returned)
         });
+        let events = List::new(&operations);
         Self {
             model,
             completed,
             after: after(&operations),
             overlap: overlap.collect(),
-            events: List::new(&operations),
+            has_twin: twins(model, &operations, &events),
+            events,
             taken: vec![false; operations.len()],
             upto: 0,
             pending: Vec::new(),
-            tried: BTreeMap::new(),
+            tried: Memo::new(),
             memory_used: 0,
             given: indices,
             operations,
@@ -142,20 +140,23 @@ impl<'s, M: Model> Search<'s, M> {
     fn take(&mut self, operation: usize, state: &M::State) -> Option<M::State> {
         let timed = self.operations[operation];
         let next = self.model.step(state, timed.operation, timed.returned.is_some())?;
-        if !self.is_possible(operation) || self.is_dominated(operation, state) {
+        if !self.is_possible(operation) || self.has_twin[operation] && self.is_dominated(operation, state) {
+            return None;
+        }
+        if self.is_dead_end(operation, &next) {
             return None;
         }
         self.mark(operation, true);
-        let configuration = self.configuration(next.clone());
-        let explain = CONFIGURATION_WORDS + configuration.further.len() + self.pending.len();
+        let linearized = self.linearized();
+        let words = CONFIGURATION_WORDS + linearized.further.len() + self.pending.len();
         // Prune if this configuration was already reached with a subset of these pending operations.
-        let earlier = self.tried.entry(configuration).or_default();
+        let earlier = self.tried.ways_to(linearized, &next);
         if earlier.iter().any(|pending| pending.iter().all(|&other| self.taken[other])) {
             self.mark(operation, false);
             return None;
         }
-        earlier.push(self.pending.clone());
-        self.memory_used += explain;
+        earlier.push(self.pending.as_slice().into());
+        self.memory_used += words;
         self.events.lift(operation);
         Some(next)
     }
@@ -186,6 +187,22 @@ impl<'s, M: Model> Search<'s, M> {
         false
     }
 
+    /// Returns whether some result rules out the state after an operation, and no overwrite can come between them.
+    fn is_dead_end(&self, operation: usize, next: &M::State) -> bool {
+        let mut at = self.events.first();
+        for _ in 0..LOOKAHEAD_EVENTS {
+            match self.events.event(at) {
+                Some(Event::Invoked(other) | Event::Returned(other)) if other == operation => {}
+                Some(Event::Invoked(other)) if !self.model.is_overwrite(self.operations[other].operation) => {}
+                Some(Event::Returned(other)) if self.model.may_lead_to(next, self.operations[other].operation) => {}
+                Some(Event::Returned(_)) => return true,
+                Some(Event::Invoked(_)) | None => return false,
+            }
+            at = self.events.next(at);
+        }
+        false
+    }
+
     fn undo(&mut self, operation: usize) {
         self.mark(operation, false);
         self.events.unlift(operation);
@@ -207,17 +224,32 @@ impl<'s, M: Model> Search<'s, M> {
         }
     }
 
-    fn configuration(&self, state: M::State) -> Configuration<M::State> {
+    fn linearized(&self) -> Linearized {
         // An operation can be linearized only if it was invoked before the first unlinearized operation returned.
         let end = self.overlap.get(self.upto).copied().unwrap_or(self.upto);
-        let mut further = vec![0_u64; (end - self.upto).div_ceil(64)];
-        for place in self.upto..end {
-            if self.taken[place] {
-                further[(place - self.upto) / 64] |= 1 << ((place - self.upto) % 64);
-            }
-        }
-        Configuration { upto: self.upto, further, state }
+        let bits = |taken: &[bool]| taken.iter().fold(0, |bits, &is_taken| bits << 1 | u64::from(is_taken));
+        Linearized { upto: self.upto, further: self.taken[self.upto..end].chunks(64).map(bits).collect() }
     }
+}
+
+/// Returns for each operation whether it is like one that overlaps it. Most are not, and nothing can dominate those.
+fn twins<M: Model>(model: &M, operations: &[&Timed<&M::Operation>], events: &List) -> Vec<bool> {
+    let mut has_twin = vec![false; operations.len()];
+    let mut open: Vec<usize> = Vec::new();
+    for event in &events.events {
+        match *event {
+            Event::Invoked(new) => {
+                for &old in &open {
+                    let [one, other] = [old, new].map(|index| operations[index].operation);
+                    has_twin[new] = has_twin[new] || model.is_alike(one, other);
+                    has_twin[old] = has_twin[old] || model.is_alike(other, one);
+                }
+                open.push(new);
+            }
+            Event::Returned(returned) => open.retain(|other| *other != returned),
+        }
+    }
+    has_twin
 }
 
 /// Returns each operation's last completed predecessor in its session.

@@ -174,10 +174,14 @@ struct Text<'a> {
 }
 
 impl Text<'_> {
+    fn bytes(&self, first: u32, length: u32) -> &[u8] {
+        &self.observed[first as usize].as_bytes()[..length as usize]
+    }
+
     fn append(&self, state: State, suffix: &str) -> State {
         let State::Prefix(first, length) = state else { return state };
         let (candidates, suffix) = (&self.observed[first as usize..], suffix.as_bytes());
-        let prefix = &candidates[0].as_bytes()[..length as usize];
+        let prefix = self.bytes(first, length);
         let skipped =
             candidates.partition_point(|text| text.as_bytes().strip_prefix(prefix).is_some_and(|it| it < suffix));
         match candidates.get(skipped).and_then(|text| text.as_bytes().strip_prefix(prefix)) {
@@ -223,6 +227,22 @@ impl<'a> linear::Model for Text<'a> {
 
     fn is_alike(&self, one: &Self::Operation, other: &Self::Operation) -> bool {
         one == other
+    }
+
+    fn is_overwrite(&self, access: &Self::Operation) -> bool {
+        // A read also sets an unknown state, but no result rules that one out.
+        access.sets.is_some()
+    }
+
+    /// Appends keep a string as a prefix.
+    fn may_lead_to(&self, &(state, _): &Self::State, access: &Self::Operation) -> bool {
+        match (state, access.requires) {
+            (State::Prefix(first, length), Some(State::Prefix(its_first, its_length))) => {
+                self.bytes(its_first, its_length).starts_with(self.bytes(first, length))
+            }
+            (State::Unobserved, Some(_)) => false,
+            _ => true,
+        }
     }
 
     fn deed(&self, _: &Self::Operation) -> String {
