@@ -164,8 +164,7 @@ pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
             error.exit()
         }
     };
-    let log = log_filter();
-    let log = log.unwrap_or_else(|_| tracing_subscriber::EnvFilter::new("warn"));
+    let log = log_filter().unwrap_or_else(|| tracing_subscriber::EnvFilter::new("warn"));
     let lines = tracing_subscriber::fmt().with_env_filter(log).with_writer(std::io::stderr);
     lines.with_ansi(console::colors_enabled_stderr()).init();
     let (matches, gallery) = match options::compose::apply(&table, arguments, matches, gallery) {
@@ -242,11 +241,11 @@ impl Run for PeerArgs {
 }
 
 /// Reads `RUMORMILL_LOG`. A level for `rumormill_programs` also covers the supervisor, as the manual of 0.1.3 says.
-fn log_filter() -> anyhow::Result<tracing_subscriber::EnvFilter> {
-    let given = std::env::var("RUMORMILL_LOG")?;
+fn log_filter() -> Option<tracing_subscriber::EnvFilter> {
+    let given = std::env::var("RUMORMILL_LOG").ok()?;
     let level = given.split(',').find_map(|directive| directive.strip_prefix("rumormill_programs="));
     let alias = level.map(|level| format!("rumormill_supervisor={level},")).unwrap_or_default();
-    Ok((alias + &given).parse()?)
+    (alias + &given).parse().ok()
 }
 
 #[cfg(test)]

@@ -88,6 +88,7 @@ pub fn hash(value: &(impl Hash + ?Sized)) -> u64 {
     struct Fixed(u64);
 
     impl Hasher for Fixed {
+        #[inline]
         fn finish(&self) -> u64 {
             mix(self.0)
         }

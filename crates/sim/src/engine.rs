@@ -229,11 +229,24 @@ pub(crate) fn emit_recorded<P: Simulable, F: Layout<P>>(shard: &mut Shard<P, F>,
 
 /// Passes a window's trace events to `sink` in an order that is independent of sharding.
 fn emit(events: &mut Vec<TraceEvent>, sink: &mut dyn FnMut(&TraceEvent)) {
-    // Events are large, so sort their indices. A stable sort is fast on nearly sorted input.
-    let mut order: Vec<u32> = (0..events.len() as u32).collect();
-    order.sort_by_key(|&index| (events[index as usize].time, events[index as usize].id));
-    order.into_iter().for_each(|index| sink(&events[index as usize]));
+    if events.is_sorted_by_key(|event| event.time) {
+        // So are those of one shard, and few of them are simultaneous.
+        events.chunk_by(|one, next| one.time == next.time).for_each(|instant| emit_in_order(instant, sink));
+    } else {
+        emit_in_order(events, sink);
+    }
     events.clear();
+}
+
+fn emit_in_order(events: &[TraceEvent], sink: &mut dyn FnMut(&TraceEvent)) {
+    let key = |event: &TraceEvent| (event.time, event.id);
+    if events.is_sorted_by_key(key) {
+        return events.iter().for_each(sink);
+    }
+    // Events are large, so sort references. A stable sort is fast on nearly sorted input.
+    let mut sorted = Vec::from_iter(events);
+    sorted.sort_by_key(|event| key(event));
+    sorted.into_iter().for_each(sink);
 }
 
 impl<P: Simulable, F: Layout<P>> Control for Engine<P, F> {

@@ -237,7 +237,12 @@ impl Worker<'_> {
 
     /// Starts a run that lists its visits of sites, if the search has a use for them.
     pub(super) fn start(&self, settings: &Settings) -> Result<Box<CheckedEngine>, String> {
-        self.search.subject.start(settings, Purpose::Search).map(|run| self.surveying(run))
+        let mut run = self.search.subject.start(settings, Purpose::Search)?;
+        // The changes of fields only guide. No report shows them.
+        if let Some(coverage) = run.shards[0].coverage.as_mut().filter(|_| !self.search.is_guided) {
+            coverage.fields = None;
+        }
+        Ok(self.surveying(run))
     }
 
     /// Runs share their cached activations only while they watch the same sites, so all of a search's do this.

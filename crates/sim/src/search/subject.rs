@@ -62,6 +62,8 @@ pub struct Subject {
     gauge: Option<fn(&Dynamic) -> u64>,
     pub(crate) code_guidance: Option<Arc<dyn CodeGuidance>>,
     is_coverage_derived: bool,
+    /// False for peers in other processes, whose messages are already bytes.
+    has_own_codec: bool,
     home: Option<Arc<Home>>,
 }
 
@@ -123,6 +125,7 @@ impl Subject {
             gauge: None,
             code_guidance: None,
             is_coverage_derived: false,
+            has_own_codec: true,
             home: None,
             unchecked,
             own,
@@ -210,7 +213,7 @@ impl Subject {
     #[doc(hidden)]
     #[must_use]
     pub fn in_child_process(self, view: fn(&dyn Any) -> Option<Tree>) -> Self {
-        Self { view, shrink_budget: SHRINK_BUDGET / 10, ..self }
+        Self { view, shrink_budget: SHRINK_BUDGET / 10, has_own_codec: false, ..self }
     }
 
     /// Lets an exhaustive check copy and compare states that are in another process.
@@ -233,7 +236,7 @@ impl Subject {
     #[must_use]
     pub fn with_cost_of_processes(self) -> Self {
         let cost = |report: &Report| 1_000 + report.events + report.messages.bytes / 1_000;
-        Self { shrink_budget: SHRINK_BUDGET / 8, cost, ..self }
+        Self { shrink_budget: SHRINK_BUDGET / 8, cost, has_own_codec: false, ..self }
     }
 
     /// Declares that the peers' tasks can race. Shrinking then always looks for a failure among short runs without faults.
@@ -391,7 +394,8 @@ impl Subject {
     }
 
     fn configured_with(&self, configure: &Configure, settings: &Settings) -> Result<(Settings, Config), String> {
-        let mut settings = Settings { threads: 1, check_codec: !self.audit.properties.is_empty(), ..settings.clone() };
+        let check_codec = self.has_own_codec && !self.audit.properties.is_empty();
+        let mut settings = Settings { threads: 1, check_codec, ..settings.clone() };
         settings.parameters.0.entry("peers".into()).or_insert(Value::Count(settings.peers.into()));
         let config =
             configure(&settings.parameters).map_err(|error| format!("invalid Settings::parameters: {error}"))?;

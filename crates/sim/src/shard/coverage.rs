@@ -55,7 +55,7 @@ pub(crate) struct CoverageRecorder<P: Protocol> {
     items: Arc<[Coverage<P>]>,
     /// For each peer, hashes of the last state that it entered and of its last step.
     last: Vec<(u64, u64)>,
-    fields: Option<FieldChanges<P>>,
+    pub(crate) fields: Option<FieldChanges<P>>,
     /// Returns the work of a peer since its start, if its activations differ much in that. And the last such readings.
     pub(crate) gauge: Option<fn(&P) -> u64>,
     readings: Vec<u64>,

@@ -28,7 +28,7 @@ pub(crate) struct Field {
 pub(crate) type ReadFields<P> = fn(&P, &mut Vec<Field>);
 
 /// The fields of each peer after its last activation. They outlast a crash, so that a restart is compared with them.
-pub(super) struct FieldChanges<P> {
+pub(crate) struct FieldChanges<P> {
     read: ReadFields<P>,
     peers: Vec<Vec<Field>>,
     buffer: Vec<Field>,
@@ -49,11 +49,16 @@ impl<P> FieldChanges<P> {
         after.clear();
         // A panic in `Serialize` is not the protocol's failure. It only leaves fields out.
         _ = catch_panic(|| (self.read)(state, after));
-        for (_, new) in after.iter().enumerate().filter(|&(place, new)| before.get(place) != Some(new)) {
-            match before.iter().find(|old| old.path == new.path && old.value != new.value) {
-                Some(old) if new.is_variant => report(hash(&(new.path, old.value, new.value))),
-                Some(old) => report(hash(&(new.path, old.value < new.value))),
-                None => {}
+        // Fields keep their order, although a new variant adds or removes some.
+        let mut rest = before.as_slice();
+        for new in after.iter() {
+            let Some(place) = rest.iter().position(|old| old.path == new.path) else { continue };
+            let old = rest[place];
+            rest = &rest[place + 1..];
+            if old.value != new.value && new.is_variant {
+                report(hash(&(new.path, old.value, new.value)));
+            } else if old.value != new.value {
+                report(hash(&(new.path, old.value < new.value)));
             }
         }
         std::mem::swap(before, after);
@@ -73,14 +78,25 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
+    #[inline]
     fn push(&mut self, value: i64, is_variant: bool) -> Result<(), Error> {
         self.fields.push(Field { path: self.path, value, is_variant });
         if self.fields.len() < FIELDS_MAX { Ok(()) } else { Err(Error) }
     }
 
+    #[inline]
     fn variant(mut self, index: u32) -> Result<Self, Error> {
         self.push(index.into(), true)?;
         Ok(Self { path: self.path ^ mix(u64::from(index) + 1), ..self })
+    }
+
+    /// Records the length of a collection. Most know it, so nothing is computed for their elements.
+    fn length(mut self, elements: impl Iterator) -> Result<(), Error> {
+        let length = match elements.size_hint() {
+            (least, Some(most)) if least == most => least,
+            _ => elements.count(),
+        };
+        self.push(length as i64, false)
     }
 
     fn child<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Error> {
@@ -93,7 +109,7 @@ impl Reader<'_> {
 /// Implements each method by recording the quantity that follows `=>`.
 macro_rules! quantities {
     ($($method:ident($value:ident: $type:ty) => $quantity:expr;)*) => {
-        $(fn $method(mut self, $value: $type) -> Result<(), Error> {
+        $(#[inline] fn $method(mut self, $value: $type) -> Result<(), Error> {
             self.push($quantity as i64, false)
         })*
     };
@@ -133,6 +149,7 @@ impl ser::Serializer for Reader<'_> {
         false
     }
 
+    #[inline]
     fn serialize_none(self) -> Result<(), Error> {
         self.variant(0).map(drop)
     }
@@ -149,6 +166,7 @@ impl ser::Serializer for Reader<'_> {
         Ok(())
     }
 
+    #[inline]
     fn serialize_unit_variant(self, _: &str, index: u32, _: &str) -> Result<(), Error> {
         self.variant(index).map(drop)
     }
@@ -175,6 +193,14 @@ impl ser::Serializer for Reader<'_> {
         Ok(self)
     }
 
+    fn collect_seq<I: IntoIterator>(self, elements: I) -> Result<(), Error> {
+        self.length(elements.into_iter())
+    }
+
+    fn collect_map<K, V, I: IntoIterator<Item = (K, V)>>(self, entries: I) -> Result<(), Error> {
+        self.length(entries.into_iter())
+    }
+
     fn serialize_tuple(self, _: usize) -> Result<Self, Error> {
         Ok(self)
     }
@@ -187,10 +213,12 @@ impl ser::Serializer for Reader<'_> {
         Ok(self)
     }
 
+    #[inline]
     fn serialize_tuple_variant(self, _: &str, index: u32, _: &str, _: usize) -> Result<Self, Error> {
         self.variant(index)
     }
 
+    #[inline]
     fn serialize_struct_variant(self, _: &str, index: u32, _: &str, _: usize) -> Result<Self, Error> {
         self.variant(index)
     }
@@ -205,6 +233,7 @@ impl ser::SerializeSeq for Reader<'_> {
         Ok(())
     }
 
+    #[inline]
     fn end(mut self) -> Result<(), Error> {
         self.push(self.children, false)
     }
@@ -222,6 +251,7 @@ impl ser::SerializeMap for Reader<'_> {
         Ok(())
     }
 
+    #[inline]
     fn end(self) -> Result<(), Error> {
         ser::SerializeSeq::end(self)
     }
