@@ -1,7 +1,6 @@
 //! A compact batch of events: fixed-size rows, with names and strings stored separately.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
 
 use rumormill_core::trace::{BODY_BYTES_MAX, Event, EventId, Kind};
 use rumormill_core::{Instant, PeerId};
@@ -139,6 +138,10 @@ impl Batch {
 
     /// Appends a text to the batch's string buffer, and returns its byte range.
     pub(crate) fn keep(&mut self, text: &str) -> (u32, u32) {
+        // `memcpy` is slow for the dangling pointer of an empty text.
+        if text.is_empty() {
+            return (0, 0);
+        }
         let start = self.text.len();
         self.text.push_str(cut(text));
         // A batch is closed long before its text reaches 4 GiB.
@@ -147,6 +150,9 @@ impl Batch {
 
     /// Stores a body, truncated to `BODY_BYTES_MAX`, and returns its range.
     pub(crate) fn keep_body(&mut self, body: &[u8]) -> (u32, u32) {
+        if body.is_empty() {
+            return (0, 0);
+        }
         let start = self.bodies.len();
         self.bodies.extend_from_slice(&body[..body.len().min(BODY_BYTES_MAX)]);
         (start as u32, self.bodies.len() as u32)
@@ -227,7 +233,7 @@ fn cut(text: &str) -> &str {
 #[derive(Default)]
 pub(crate) struct Names {
     all: Vec<Box<str>>,
-    numbers: HashMap<Box<str>, u32>,
+    numbers: ahash::AHashMap<Box<str>, u32>,
     /// A cache of (pointer, length, interned id) for `'static` names, which can be compared by pointer.
     addresses: Vec<(usize, usize, u32)>,
     bytes: usize,

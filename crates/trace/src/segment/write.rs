@@ -163,9 +163,10 @@ impl<'a> Columns<'a, '_, '_> {
     fn texts<'t>(&mut self, column: &str, value: impl Fn(&Row) -> &'t str) -> Result<(), ParquetError> {
         let (mut dictionary, mut known) = (Dictionary::default(), ahash::AHashMap::new());
         let empty = dictionary.add_text("");
-        let index = |row| match value(row) {
-            "" => empty,
-            text => *known.entry(text).or_insert_with(|| dictionary.add_text(text)),
+        let index = |row| {
+            let text = value(row);
+            // Comparing it with "" would call `memcmp`, which is slow for the dangling pointer of an empty text.
+            if text.is_empty() { empty } else { *known.entry(text).or_insert_with(|| dictionary.add_text(text)) }
         };
         match self.indices(index) {
             Some(indices) => self.append(column, &dictionary, &indices),

@@ -74,6 +74,7 @@ impl Tally {
 
     pub(crate) fn touch(&self, row: &Row) {
         self.progress.touch(row);
+        self.links.touch(row);
     }
 
     fn add_message(&mut self, event: &EventRef<'_>) {
