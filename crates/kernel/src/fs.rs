@@ -39,7 +39,7 @@ pub(crate) use contents::PAGE_BYTES;
 pub(crate) use image::{Change, Entry};
 pub(crate) use inode::{Attributes, FileTime, Inode};
 pub use inode::{FileType, Owner};
-pub use journal::Record;
+pub use journal::{Record, SetUpFiles};
 pub use listing::Listed;
 pub use mounts::Mount;
 pub(crate) use overlay::NoLower;
@@ -142,7 +142,7 @@ impl FileSystem {
     #[must_use]
     pub fn replay(initial: &[(String, String)], records: &[Vec<u8>]) -> Self {
         let mut files = Self::new(initial, Owner::USER, Situation::default());
-        files.load(records);
+        files.load(records, &[]);
         files
     }
 

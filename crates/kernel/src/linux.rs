@@ -200,7 +200,15 @@ impl Kernel {
         self.files.stop_recording();
     }
 
-    /// Makes the result of a set-up durable.
+    /// Makes the result of a set-up durable, and returns it for the [`Remains`]. Different results need different fingerprints.
+    pub fn keep_setup(&mut self, fingerprint: u128) -> crate::fs::SetUpFiles {
+        self.safeguards.is_in_setup = false;
+        self.sync();
+        self.files.keep_checkpoint(fingerprint)
+    }
+
+    /// Makes the result of a set-up durable, and copies it into the journal.
+    #[deprecated(note = "use `keep_setup`, whose result later lives need not decode")]
     pub fn end_setup(&mut self) {
         self.safeguards.is_in_setup = false;
         self.sync();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 
 use rumormill_core::Bytes;
 use serde::{Deserialize, Serialize};
@@ -56,7 +57,8 @@ impl Change {
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct InodeTable {
-    inodes: BTreeMap<Node, Inode>,
+    /// Copies of the table share each inode until one of them changes it.
+    inodes: BTreeMap<Node, Arc<Inode>>,
     /// The sum of what the contents have allocated.
     allocated_bytes: u64,
 }
@@ -71,7 +73,7 @@ impl InodeTable {
     }
 
     pub fn get(&self, node: Node) -> Option<&Inode> {
-        self.inodes.get(&node)
+        self.inodes.get(&node).map(Arc::as_ref)
     }
 
     pub fn nodes(&self) -> Vec<Node> {
@@ -89,7 +91,7 @@ impl InodeTable {
     pub fn insert(&mut self, node: Node, inode: Inode) {
         self.free(node);
         self.allocated_bytes += inode.contents.allocated_bytes();
-        self.inodes.insert(node, inode);
+        self.inodes.insert(node, inode.into());
     }
 
     pub fn free(&mut self, node: Node) {
@@ -105,7 +107,7 @@ impl InodeTable {
 
     /// Changes a node, unless it has been freed.
     pub fn update<T>(&mut self, node: Node, change: impl FnOnce(&mut Inode) -> T) -> Option<T> {
-        let inode = self.inodes.get_mut(&node)?;
+        let inode = Arc::make_mut(self.inodes.get_mut(&node)?);
         self.allocated_bytes -= inode.contents.allocated_bytes();
         let result = change(inode);
         self.allocated_bytes += inode.contents.allocated_bytes();

@@ -1,6 +1,8 @@
 //! The journal, from which a host that starts again gets its files. Checkpoints keep it in proportion to the live data.
 
+use std::hash::{Hash, Hasher};
 use std::ops::Range;
+use std::sync::Arc;
 
 use rumormill_core::facts::JournalKey;
 use rumormill_core::plan::FileSystemModel;
@@ -73,6 +75,8 @@ pub(super) enum Event {
     Dated(u64, Box<Event>),
     /// A power cut under the default model, which spares what Linux has written back.
     LatePowerCut(u64, WriteBack),
+    /// Stands for the checkpoint in the [`SetUpFiles`] of this life of the host.
+    SetUp(u16),
 }
 
 impl Event {
@@ -85,12 +89,12 @@ impl Event {
             Self::FailedSync(node) | Self::SyncRange(node, _) | Self::OvertakenSync(node, _) => Some(node),
             Self::Create(node, ..) | Self::CopyUp(node, _) | Self::CopyContents(node, _) => Some(node),
             Self::StrictPowerCut(_) | Self::PowerCut(_) | Self::LatePowerCut(..) => None,
-            Self::Checkpoint(_) | Self::InVolume => None,
+            Self::Checkpoint(_) | Self::SetUp(_) | Self::InVolume => None,
         }
     }
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Checkpoint {
     disk: Disk,
     /// What programs see, without the pages that are the same on the disk. `shared_pages` lists those.
@@ -100,15 +104,43 @@ pub(super) struct Checkpoint {
     last_node: Node,
 }
 
+/// The files that a host's set-up has left. Its journal only names them, so all later lives share their pages.
+#[derive(Clone)]
+pub struct SetUpFiles {
+    incarnation: u16,
+    /// Stands for them in a hash.
+    fingerprint: u128,
+    checkpoint: Arc<Checkpoint>,
+}
+
+impl SetUpFiles {
+    /// Returns about how much memory they take.
+    #[must_use]
+    pub fn memory_bytes(&self) -> usize {
+        let files = &self.checkpoint.current;
+        files.nodes().into_iter().filter_map(|node| files.get(node)).map(|inode| inode.contents.memory_bytes()).sum()
+    }
+}
+
+impl Hash for SetUpFiles {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.fingerprint.hash(state);
+    }
+}
+
 impl FileSystem {
-    /// Applies the records of a host's earlier lives.
-    pub(crate) fn load(&mut self, records: &[Vec<u8>]) {
+    /// Applies the records of a host's earlier lives, which may name some of these set-ups.
+    pub(crate) fn load(&mut self, records: &[Vec<u8>], set_ups: &[SetUpFiles]) {
         for record in records {
             self.position += 1;
             self.journal_bytes += RECORD_BYTES + record.len() as u64;
-            // A fault of the simulator's disk can leave a record that cannot be decoded.
-            if let Ok(event) = postcard::from_bytes(record) {
-                self.apply(event);
+            match postcard::from_bytes(record) {
+                Ok(Event::SetUp(life)) if let Some(files) = set_ups.iter().find(|it| it.incarnation == life) => {
+                    self.restore((*files.checkpoint).clone());
+                }
+                Ok(event) => _ = self.apply(event),
+                // A fault of the simulator's disk can leave a record that cannot be decoded.
+                Err(_) => {}
             }
         }
     }
@@ -149,21 +181,37 @@ impl FileSystem {
     }
 
     pub(crate) fn write_checkpoint(&mut self) {
-        self.is_unrecorded = false;
+        let mut checkpoint = self.checkpoint();
+        for node in self.current.nodes() {
+            let Some(durable) = self.disk.durable.get(node) else { continue };
+            let equal = checkpoint.current.update(node, |inode| inode.contents.take_equal(&durable.contents));
+            checkpoint.shared_pages.extend(equal.map(|numbers| (node, numbers)));
+        }
+        self.begin_journal_with(&Event::Checkpoint(checkpoint.into()));
+    }
+
+    /// Like [`FileSystem::write_checkpoint`], but the caller keeps the files.
+    pub(crate) fn keep_checkpoint(&mut self, fingerprint: u128) -> SetUpFiles {
+        let checkpoint = self.checkpoint().into();
+        let incarnation = self.situation.incarnation;
+        self.begin_journal_with(&Event::SetUp(incarnation));
+        SetUpFiles { incarnation, fingerprint, checkpoint }
+    }
+
+    fn checkpoint(&mut self) -> Checkpoint {
         self.disk.collect_garbage(&self.current);
-        let mut current = self.current.clone();
-        let shared_pages = self.current.nodes().into_iter().filter_map(|node| {
-            let durable = &self.disk.durable.get(node)?.contents;
-            current.update(node, |inode| (node, inode.contents.take_equal(durable)))
-        });
-        let checkpoint = Checkpoint {
+        Checkpoint {
             disk: self.disk.clone(),
-            shared_pages: shared_pages.collect(),
-            current,
+            current: self.current.clone(),
+            shared_pages: Vec::new(),
             position: self.position + 1,
             last_node: self.last_node,
-        };
-        self.append(&Event::Checkpoint(checkpoint.into()), CHECKPOINT, false);
+        }
+    }
+
+    fn begin_journal_with(&mut self, checkpoint: &Event) {
+        self.is_unrecorded = false;
+        self.append(checkpoint, CHECKPOINT, false);
         self.journal_bytes = 0;
     }
 
@@ -228,7 +276,7 @@ impl FileSystem {
                 }
             }
             Event::Checkpoint(checkpoint) => self.restore(*checkpoint),
-            Event::InVolume => {}
+            Event::SetUp(_) | Event::InVolume => {}
         }
         Vec::new()
     }

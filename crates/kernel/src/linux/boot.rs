@@ -13,7 +13,7 @@ use super::process::{OUTSIDE, Process, Thread};
 use super::scheduler::{Jitter, Priorities, Scheduler};
 use super::{Container, Guest, NewThread, Privileges};
 use crate::driver::{Boot, Clocks};
-use crate::fs::{FileSystem, Owner, ROOT, Record};
+use crate::fs::{FileSystem, Owner, ROOT, Record, SetUpFiles};
 use crate::net::{Addresses, Network};
 
 /// The folder in which a whole program starts.
@@ -83,7 +83,7 @@ pub enum Tenant {
     },
 }
 
-/// What a kernel's processes had stored in mapped files when the host went down.
+/// What a host's next life needs besides its journal, such as what its processes had stored in mapped files.
 #[derive(Clone, Default, Hash)]
 pub struct Remains {
     /// The position in the journal that the records follow.
@@ -91,6 +91,8 @@ pub struct Remains {
     /// Those stores, as writes that were not synced.
     pub records: Vec<Record>,
     refusal: Option<&'static str>,
+    /// The results of [`Kernel::keep_setup`] in all earlier lives, which the caller adds.
+    pub set_ups: Vec<SetUpFiles>,
 }
 
 impl MachineSpec {
@@ -141,10 +143,10 @@ impl Kernel {
     #[must_use]
     pub fn boot(machine: MachineSpec, boot: Boot, remains: Remains) -> Self {
         let mut files = machine.initial_files(&boot);
-        files.load(&boot.journal);
+        files.load(&boot.journal, &remains.set_ups);
         // If the simulator's disk has lost earlier records, or has been wiped, these are lost too.
         if files.position() == remains.position {
-            files.load(&remains.records.iter().map(|record| record.value.clone()).collect::<Vec<_>>());
+            files.load(&remains.records.iter().map(|record| record.value.clone()).collect::<Vec<_>>(), &[]);
             files.journal = remains.records;
         }
         let losses = files.mount(boot.situation.ending, boot.power_cut_seed);
@@ -330,6 +332,11 @@ impl Kernel {
     pub fn take_remains(&mut self, guest: &mut dyn Guest) -> Remains {
         let position = self.files.position();
         self.write_back_all(guest);
-        Remains { position, records: std::mem::take(&mut self.files.journal), refusal: self.refusal }
+        Remains {
+            position,
+            records: std::mem::take(&mut self.files.journal),
+            refusal: self.refusal,
+            set_ups: Vec::new(),
+        }
     }
 }

@@ -8,7 +8,7 @@ use crate::fs::{FileSystem, Node, Owner, ROOT};
 
 fn mount(records: &[Vec<u8>], model: FileSystemModel, ending: Ending, seed: u64) -> FileSystem {
     let mut files = FileSystem::new(&[], Owner::USER, Situation::of_today(model));
-    files.load(records);
+    files.load(records, &[]);
     files.mount(ending, seed);
     files
 }
@@ -239,7 +239,7 @@ fn a_name_is_durable_within_5_s_and_data_after_30_to_40_s() {
         let situation = Situation { power_cut_second, ..Situation::of_today(FileSystemModel::Default) };
         BTreeSet::from_iter((0..200).map(|seed| {
             let mut files = FileSystem::new(&[], Owner::USER, situation);
-            files.load(&records);
+            files.load(&records, &[]);
             files.mount(Ending::PowerCut, seed);
             read(&files, "new")
         }))
@@ -247,4 +247,33 @@ fn a_name_is_durable_within_5_s_and_data_after_30_to_40_s() {
     assert!(seen_after(4).contains(&None) && !seen_after(5).contains(&None));
     assert!(seen_after(35).contains(&Some(String::new())));
     assert_eq!(seen_after(40), [Some("n".into())].into());
+}
+
+#[test]
+fn the_journal_only_names_the_files_of_a_set_up_and_each_life_finds_its_own() {
+    let boot = |incarnation| {
+        FileSystem::new(&[], Owner::USER, Situation { incarnation, ..Situation::of_today(FileSystemModel::Default) })
+    };
+    let set_up = |incarnation, byte| {
+        let mut files = boot(incarnation);
+        files.stop_recording();
+        put(&mut files, "base", &[byte; 100_000]);
+        files.sync(None);
+        let kept = files.keep_checkpoint(byte.into());
+        put(&mut files, "later", b"l");
+        files.sync(None);
+        (kept, Vec::from_iter(files.journal.into_iter().map(|record| record.value)))
+    };
+    let ((first, of_first), (second, of_second)) = (set_up(0, b'a'), set_up(1, b'b'));
+    assert!(of_first.concat().len() < 1_000);
+    let set_ups = [first, second];
+    for (records, base) in [(&of_first, "a"), (&of_second, "b"), (&of_first, "a")] {
+        let mut files = boot(2);
+        files.load(records, &set_ups);
+        files.mount(Ending::PowerCut, 1);
+        assert_eq!([read(&files, "base"), read(&files, "later")], [Some(base.into()), Some("l".into())]);
+        // No later life may see this.
+        let node = files.lookup(ROOT, b"base").unwrap();
+        files.write(node, 0, b"x");
+    }
 }
