@@ -69,6 +69,38 @@ fn every_call_is_the_same_with_and_without_snapshots() {
 }
 
 #[test]
+fn every_call_is_the_same_with_notifications_and_with_ptrace_stops() {
+    let folder = folder();
+    stateful(folder.path(), "");
+    let [notified, stopped] = ["", "ptrace"].map(|traps| {
+        let mut command = rumormill(folder.path());
+        command
+            .args(SEARCH.split(' '))
+            .env("RUMORMILL_TRAPS", traps)
+            .env("RUMORMILL_LOG", "rumormill_supervisor=trace");
+        finish(command.spawn().unwrap()).expect(0)
+    });
+    let notifies = |search: &CommandOutput| search.err.contains("its calls are notifications");
+    assert!(!notifies(&stopped));
+    if !has_notifications() {
+        return rumormill_test_kit::skip("Linux is older than 6.7, or allows no io_uring");
+    }
+    assert!(notifies(&notified));
+    assert_eq!(notified.out, stopped.out);
+    // Real time decides which activations are repeated.
+    let [actual, expected] = [&notified, &stopped].map(|search| BTreeMap::from_iter(activations(&search.err)));
+    assert!(expected.values().flatten().count() > 1_000 && actual == expected);
+}
+
+fn has_notifications() -> bool {
+    let probe = "import ctypes, os, re, sys
+version = [int(it) for it in re.findall(r'\\d+', os.uname().release)[:2]]
+io_uring_setup = 425
+sys.exit(version < [6, 7] or ctypes.CDLL(None).syscall(io_uring_setup, 1, ctypes.create_string_buffer(120)) < 0)";
+    Command::new("python3").args(["-c", probe]).status().unwrap().success()
+}
+
+#[test]
 fn seeds_share_a_start_unless_told_otherwise_and_differ_after_it() {
     let folder = folder();
     let script = "od -An -N8 -tx8 /dev/urandom; sleep 1; od -An -N8 -tx8 /dev/urandom; exit 1";

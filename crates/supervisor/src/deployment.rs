@@ -78,6 +78,8 @@ pub struct Deployment {
     pub(crate) runners: Runners,
     /// Whether its supervisor leaves the cores to others.
     pub(crate) is_mostly_idle: bool,
+    /// Whether its runs call a user's code in this process, such as a property.
+    pub(crate) has_user_code: bool,
 }
 
 impl Deployment {
@@ -102,6 +104,7 @@ impl Deployment {
             code_coverage: Arc::default(),
             runners: Runners::default(),
             is_mostly_idle: false,
+            has_user_code: false,
         }
     }
 
@@ -172,6 +175,13 @@ impl Deployment {
             Declared { command: code.command.clone(), environment: code.environment.clone(), ..Declared::default() };
         let deployment = Self::new(vec![host], Path::new("/"), code.timeout);
         Self { has_power_cuts: true, code: Some(Arc::new(code)), ..deployment }
+    }
+
+    /// Says whether the jobs [on its supervisors](Self::on_supervisor) call a user's code, which may start programs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_user_code(self, has_user_code: bool) -> Self {
+        Self { has_user_code, ..self }
     }
 
     /// Says that a saved failure of release 0.1.3 knows only the first so many of its code's switch points.

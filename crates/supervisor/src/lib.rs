@@ -45,6 +45,7 @@ pub use {
     reuse::shared_start::share_start,
     roles::hosted::{Code, Reaction, Stimulus, SwitchPoint},
     roles::{Next, Role, STANDARD_OUTPUT, Start},
+    runner::cores,
     tracer::{has_protection_keys, try_tracing},
 };
 

@@ -25,6 +25,7 @@ use rumormill_kernel::linux::{INIT, JOB_STREAMS, Kernel, Pid, Stop};
 use crate::deployment::HostSpec;
 use crate::deployment::declared::Ready;
 use crate::deployment::policy::{Fate, Policy, Restart};
+use crate::reuse::cache::Key;
 use crate::reuse::divergence::Mark;
 use crate::reuse::snapshot_cache::SnapshotCache;
 use crate::reuse::tape::Processes;
@@ -163,10 +164,11 @@ impl Machine {
         Ok((Snapshot { state: self.state.clone(), image }, bytes))
     }
 
-    /// Returns the outcome, or why the run cannot be simulated.
+    /// Returns the outcome, or why the run cannot be simulated. The key stands for all inputs so far.
     pub fn activate(
         &mut self,
         activation: Activation,
+        key: Key,
         ask: &mut dyn FnMut(&Question) -> Answer,
     ) -> Result<Outcome, Refusal> {
         let mut outcome = Outcome::default();
@@ -184,9 +186,7 @@ impl Machine {
         outcome.updates =
             self.with_guest(|kernel, guest| kernel.take_volume_updates(guest)).into_iter().map(Arc::new).collect();
         let State { kernel, program, .. } = &mut self.state;
-        if ends_setup {
-            kernel.end_setup();
-        }
+        outcome.set_up = ends_setup.then(|| kernel.keep_setup(key.into()));
         outcome.ended_at = kernel.now();
         program.watch.iter().for_each(|watch| watch.pass_on_calls(kernel, activation.clocks));
         match result {

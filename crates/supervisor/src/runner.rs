@@ -3,12 +3,12 @@
 //! ptrace accepts requests from only one thread. So a search [moves its jobs](Deployment::on_supervisor) to that thread,
 //! and an activation is a plain call. A run that is stepped from elsewhere, as in the lab, hands each one over.
 
-pub(crate) mod cores;
+pub mod cores;
 mod history;
 pub(crate) mod machines;
 pub(crate) mod watchdog;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -35,6 +35,8 @@ const LOST: &str = "has lost its supervisor";
 thread_local! {
     /// The hosts that this thread traces, or why it can have none.
     static MACHINES: RefCell<Result<Machines, String>> = const { RefCell::new(Err(String::new())) };
+    /// Whether a user's code runs between activations. It may start a program, which needs the time stamp counter.
+    static IS_BESIDE_USER_CODE: Cell<bool> = const { Cell::new(false) };
 }
 
 enum Reply {
@@ -99,14 +101,16 @@ impl Deployment {
 impl Runner {
     fn new(deployment: &Deployment) -> Self {
         let (jobs, their_jobs) = channel::<Option<Job<'static>>>();
-        let progress = Arc::new(Progress { timeout: deployment.timeout, ..Progress::default() });
+        let progress = Arc::new(Progress::new(deployment.timeout));
         let memo = Arc::clone(&deployment.memo);
         let their_progress = Arc::clone(&progress);
         memo.supervisors.fetch_add(1, Relaxed);
         let hosted = deployment.code.clone().zip(deployment.template_host());
         let is_pinned = !deployment.is_mostly_idle;
         let code_coverage = Arc::clone(&deployment.code_coverage);
+        let has_user_code = deployment.has_user_code;
         let supervise = move || {
+            IS_BESIDE_USER_CODE.set(has_user_code);
             let tools = Tools::new(their_progress, Arc::clone(&memo.listings), code_coverage);
             let tools = tools.map_err(|error| format!("cannot get a page of shared memory: {error}"));
             MACHINES.set(tools.map(|tools| Machines::new(memo, tools, hosted, is_pinned)));
@@ -166,8 +170,9 @@ fn with_machines<T>(act: impl FnOnce(&mut Machines) -> Result<T, Refusal>) -> Re
             Err(why.into())
         })
     });
-    // A user's property may start a program.
-    faulting::allow_counter();
+    if IS_BESIDE_USER_CODE.get() {
+        faulting::allow_counter();
+    }
     result
 }
 

@@ -2,7 +2,7 @@
 //!
 //! A thread's registers are kept here while it is stopped, so that it can be sent to [the stub](stub) to make real calls.
 //!
-//! A supervisor thread traces their processes with ptrace, and a seccomp filter stops them at nearly every system call.
+//! A supervisor thread traces their processes with ptrace, and a seccomp filter [hands it](notified) nearly every system call.
 //! The real kernel keeps only memory and registers. To map a file, fork or build a signal frame, the tracer sends a
 //! thread through a stub in its process. Real files are read by the tracer, and a mapped file of the host is mirrored
 //! in a memfd. A vDSO of our own reads the clocks from a shared page.
@@ -21,6 +21,7 @@ mod instructions;
 mod laps;
 mod memory;
 mod mirrors;
+mod notified;
 mod real_files;
 mod regions;
 mod skeleton;
@@ -51,12 +52,15 @@ use rumormill_kernel::linux::{
 use crate::code_coverage::CodeCoverage;
 use crate::deployment::root::Root;
 use crate::runner::watchdog::Progress;
+use notified::Trap;
+use sys::notifications::{Listener, Waiter};
 
 pub(crate) use image::FrozenProcesses;
 pub(crate) use laps::LOOPS_MAX;
 pub(crate) use real_files::Listings;
 pub use start::try_tracing;
 pub use sys::has_protection_keys;
+pub(crate) use sys::notifications::signal_thread;
 pub(crate) use sys::{SDK_OBJECT, faulting, lending};
 
 /// The signal with which the watchdog stops a thread that makes no system call. No program ever sees it.
@@ -83,13 +87,23 @@ pub(crate) struct Tools {
     progress: Arc<Progress>,
     listings: Listings,
     clocks: sys::SharedClocks,
+    /// `None` if all calls are ptrace stops.
+    waiter: Option<Waiter>,
     functions: functions::Functions,
     pub code_coverage: Arc<CodeCoverage>,
 }
 
 impl Tools {
     pub fn new(progress: Arc<Progress>, listings: Listings, code_coverage: Arc<CodeCoverage>) -> std::io::Result<Self> {
-        Ok(Self { progress, listings, clocks: sys::SharedClocks::new()?, functions: Default::default(), code_coverage })
+        let clocks = sys::SharedClocks::new()?;
+        Ok(Self {
+            progress,
+            listings,
+            clocks,
+            waiter: notified::waiter(),
+            functions: Default::default(),
+            code_coverage,
+        })
     }
 }
 
@@ -125,6 +139,8 @@ struct Thread {
     process: Pid,
     /// Its registers as the program has left them. `orig_rax` is the number of its call.
     registers: Registers,
+    /// The notification of that call, if the thread is not stopped. Only the registers of the call are then known.
+    notification: Option<u64>,
     /// The loop in which it was last found spinning.
     lap: spin::Lap,
 }
@@ -132,6 +148,8 @@ struct Thread {
 #[derive(Clone)]
 struct Process {
     real: RealId,
+    /// `None` if its calls are ptrace stops.
+    listener: Option<Rc<Listener>>,
     /// Whether it runs in its parent's memory, as after `vfork`.
     borrows_memory: bool,
     /// The address of its dynamic loader, or 0.
@@ -146,9 +164,10 @@ struct Process {
 }
 
 impl Process {
-    fn new(real: RealId) -> Self {
+    fn new(real: RealId, listener: Option<Rc<Listener>>) -> Self {
         Self {
             real,
+            listener,
             borrows_memory: false,
             loader: 0,
             entry: 0,
@@ -167,13 +186,18 @@ impl Process {
 
 impl Thread {
     fn new(real: RealId, process: Pid, registers: Registers) -> Self {
-        Self { real, process, registers, lap: spin::Lap::default() }
+        Self { real, process, registers, notification: None, lap: spin::Lap::default() }
     }
 
     /// Returns a new thread or process, which is stopped.
     fn clone_real(&self, flags: i32) -> nix::Result<RealId> {
         let real = RealId::from_raw(self.call(libc::SYS_clone, &[flags as u64])? as i32);
         wait_for(Some(real)).map(|_| real)
+    }
+
+    fn step_of_call(&self) -> Step {
+        let it = &self.registers;
+        Step::Call(Call(it.orig_rax.cast_signed(), [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9]))
     }
 
     fn complete(&mut self, completion: Completion) {
@@ -197,6 +221,11 @@ fn wait_for(thread: Option<RealId>) -> nix::Result<WaitStatus> {
             status => return status,
         }
     }
+}
+
+/// Only something outside the simulation, such as a lack of memory, can end a thread that we wait for.
+fn alive(status: WaitStatus) -> nix::Result<WaitStatus> {
+    if matches!(status, WaitStatus::Exited(..) | WaitStatus::Signaled(..)) { Err(Errno::ESRCH) } else { Ok(status) }
 }
 
 fn reap(thread: RealId) {
@@ -231,8 +260,18 @@ impl Tracees {
         &self.real_files.root
     }
 
+    /// Returns a thread, which is then stopped.
     fn thread(&mut self, id: Tid) -> nix::Result<&mut Thread> {
+        let thread = self.thread_as_it_is(id)?;
+        thread.stop().map(|()| thread)
+    }
+
+    fn thread_as_it_is(&mut self, id: Tid) -> nix::Result<&mut Thread> {
         self.threads.get_mut(&id).ok_or(Errno::ESRCH)
+    }
+
+    fn stop_threads(&mut self) -> nix::Result<()> {
+        self.threads.values_mut().try_for_each(Thread::stop)
     }
 
     /// Returns the id of a thread's process, or 0.
@@ -245,7 +284,7 @@ impl Tracees {
     }
 
     fn process_of(&mut self, id: Tid) -> nix::Result<&mut Process> {
-        let pid = self.thread(id)?.process;
+        let pid = self.thread_as_it_is(id)?.process;
         self.processes.get_mut(&pid).ok_or(Errno::ESRCH)
     }
 
@@ -264,37 +303,59 @@ impl Tracees {
         faulting::match_tracees();
         self.reached.clear();
         self.cover_new_code(id)?;
-        let thread = self.thread(id)?;
-        let real = thread.real;
-        thread.complete(completion);
-        ptrace::setregs(real, thread.registers)?;
+        let real = self.thread_as_it_is(id)?.real;
         self.tools.clocks.set(time.page);
-        self.tools.progress.thread.store(real.as_raw(), Relaxed);
-        self.tools.progress.steps.fetch_add(1, Relaxed);
-        let step = self.run_to_step(id, &mut time.counter);
-        self.tools.progress.thread.store(0, Relaxed);
+        self.tools.progress.begin_step(real);
+        let step = self.run_to_step(id, completion, &mut time.counter);
+        // A reply that crossed the probe's signal could be lost: see the bugs in seccomp_unotify(2).
+        if self.tools.progress.end_step() {
+            self.thread(id)?;
+        }
         time.page = self.tools.clocks.get();
         self.take_edges(id)?;
         self.note_server(id, step.as_ref().ok())?;
-        Ok((step?, self.thread(id)?.registers.rip))
+        Ok((step?, self.thread_as_it_is(id)?.registers.rip))
     }
 
-    fn run_to_step(&mut self, id: Tid, counter: &mut u64) -> nix::Result<Step> {
-        let real = self.thread(id)?.real;
-        let loader = self.process_of(id)?.loader;
-        let mut found = self.leave_switch_point(id, counter)?.map_or_else(|| self.repeat_lap(id), Ok)?;
+    /// Completes a thread's last step. Returns `None` if it then runs, and otherwise how far it has come.
+    fn leave_step(&mut self, id: Tid, completion: Completion, counter: &mut u64) -> nix::Result<Option<spin::Found>> {
+        if self.reply(id, completion)? {
+            return Ok(None);
+        }
+        let thread = self.thread(id)?;
+        thread.complete(completion);
+        ptrace::setregs(thread.real, thread.registers)?;
+        self.leave_switch_point(id, counter)?.map_or_else(|| self.repeat_lap(id), Ok).map(Some)
+    }
+
+    fn run_to_step(&mut self, id: Tid, completion: Completion, counter: &mut u64) -> nix::Result<Step> {
+        let real = self.thread_as_it_is(id)?.real;
+        let Process { loader, listener, .. } = self.process_of(id)?;
+        let (loader, listener) = (*loader, listener.clone());
+        let mut next = self.leave_step(id, completion, counter)?;
         let mut probes = 0;
         let step = loop {
-            let status = match std::mem::replace(&mut found, spin::Found::Nothing) {
-                spin::Found::Spinning => break Step::Spinning,
-                spin::Found::Stop(status) => status,
-                spin::Found::Nothing => ptrace::cont(real, None).and_then(|()| self.wait(id))?,
+            let trap = match next {
+                Some(spin::Found::Spinning) => break Step::Spinning,
+                Some(spin::Found::Stop(status)) => Trap::Stopped(status),
+                Some(spin::Found::Nothing) => {
+                    self.proceed(real)?;
+                    self.await_trap(real, listener.as_deref())?
+                }
+                None => self.await_trap(real, listener.as_deref())?,
+            };
+            let status = match trap {
+                Trap::Stopped(status) => status,
+                Trap::Notified(notification) => {
+                    let thread = self.thread_as_it_is(id)?;
+                    thread.note_call(notification);
+                    break thread.step_of_call();
+                }
             };
             let it = self.fetch_registers(id)?;
+            let mut found = spin::Found::Nothing;
             match status {
-                WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_SECCOMP) => {
-                    break Step::Call(Call(it.orig_rax.cast_signed(), [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9]));
-                }
+                WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_SECCOMP) => break self.thread(id)?.step_of_call(),
                 _ if self.tools.progress.is_stuck.load(Relaxed) => {
                     self.loop_head = self.find_loop_head(id);
                     break Step::Stopped(Stop::Unsupported(self.describe_address(real, it.rip)));
@@ -322,6 +383,7 @@ impl Tracees {
                 // Any other real signal comes from outside the simulation.
                 _ => {}
             }
+            next = Some(found);
         };
         Ok(step)
     }
@@ -335,14 +397,6 @@ impl Tracees {
         let thread = self.thread(id)?;
         thread.registers = ptrace::getregs(thread.real)?;
         Ok(thread.registers)
-    }
-
-    /// Waits for a thread to stop. Only something outside the simulation, such as a lack of memory, can end it.
-    fn wait(&mut self, id: Tid) -> nix::Result<WaitStatus> {
-        match wait_for(Some(self.thread(id)?.real))? {
-            WaitStatus::Exited(..) | WaitStatus::Signaled(..) => Err(Errno::ESRCH),
-            status => Ok(status),
-        }
     }
 
     /// Prepares for a call that unmaps or replaces a range of a thread's memory.
@@ -458,9 +512,9 @@ impl Tracer for Tracees {
     fn end_thread(&mut self, id: Tid) {
         // The first thread stands for its process, and so stays.
         if !self.processes.contains_key(&id)
-            && let Some(thread) = self.threads.remove(&id)
+            && let Some(mut thread) = self.threads.remove(&id)
         {
-            _ = thread.call(libc::SYS_exit, &[]);
+            _ = thread.stop().and_then(|()| thread.call(libc::SYS_exit, &[]));
         }
     }
 

@@ -331,6 +331,10 @@ impl Cluster {
         self.properties.push(property);
     }
 
+    pub(crate) fn has_own_properties(&self) -> bool {
+        !self.properties.is_empty()
+    }
+
     pub(crate) fn properties(&self) -> Vec<Property<Host>> {
         [Host::properties(), self.properties.clone()].concat()
     }

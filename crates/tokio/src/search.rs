@@ -93,8 +93,8 @@ impl Test {
     pub fn isolated(setup: Setup) -> Self {
         let cluster = Cluster::of(setup);
         let of_format_1 = hosted::switch_points().unwrap_or_default().of_format_1;
-        let deployment =
-            Arc::new(Deployment::hosting(hosted::code(&cluster, setup)).with_former_switch_points(of_format_1));
+        let deployment = Deployment::hosting(hosted::code(&cluster, setup)).with_former_switch_points(of_format_1);
+        let deployment = Arc::new(deployment.with_user_code(cluster.has_own_properties()));
         Self { cluster, starter: Box::new(deployment), has_published: Arc::default() }
     }
 

@@ -10,7 +10,7 @@ use rumormill_core::Wire;
 use rumormill_core::facts::{ExitStatus, Site, Symptom};
 use rumormill_core::plan::{SiteSet, Strike};
 use rumormill_kernel::driver::{Boot, Clocks, Effects, Input};
-use rumormill_kernel::fs::Record;
+use rumormill_kernel::fs::{Record, SetUpFiles};
 use rumormill_kernel::linux::{Pid, Remains, SafeguardsUsed, VolumeUpdate};
 use rumormill_kernel::net::Port;
 
@@ -186,6 +186,8 @@ pub(crate) struct Outcome {
     /// Whether [`Cause::End`] could find anything, and what it has found.
     pub may_leave_remains: bool,
     pub remains: Remains,
+    /// The result of [`Cause::EndSetup`].
+    pub set_up: Option<SetUpFiles>,
     /// If a process has ended: the answers shortly before that Linux might not have given.
     pub recent_omissions: Vec<String>,
     /// Those that have mattered for the first time in this life.
@@ -219,6 +221,7 @@ impl Outcome {
         let updates = self.updates.iter().map(|update| update.bytes());
         size_of::<Self>()
             + size_of_val(&*self.reached)
+            + self.set_up.as_ref().map_or(0, SetUpFiles::memory_bytes)
             + records.chain(updates).chain(packets).chain(texts).map(|bytes| ITEM_BYTES + bytes).sum::<usize>()
     }
 }

@@ -193,7 +193,7 @@ impl Guest for Running<'_> {
 
     fn ending(&mut self, exit: Exit) {
         if let Some(watch) = &self.program.watch {
-            watch.ending(exit, &self.processes.real(), self.program.last_thread);
+            watch.ending(exit, &mut self.processes.real(), self.program.last_thread);
         }
     }
 

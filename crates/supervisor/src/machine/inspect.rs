@@ -34,7 +34,9 @@ impl Machine {
         let start = self.state.kernel.clocks();
         let activate = |machine: &mut Self, time: u64, cause| {
             let clocks = Clocks { monotonic: time, realtime: start.realtime + time.saturating_sub(start.monotonic) };
-            machine.activate(Activation::new(clocks, cause), &mut |_| None).map_err(Refusal::into_why)
+            machine
+                .activate(Activation::new(clocks, cause), Default::default(), &mut |_| None)
+                .map_err(Refusal::into_why)
         };
         if !is_up {
             activate(self, start.monotonic, Cause::Input(Input::Kill))?;

@@ -61,7 +61,7 @@ impl Watch {
         }
     }
 
-    pub fn ending(&self, exit: Exit, tracees: &Tracees, thread: Tid) {
+    pub fn ending(&self, exit: Exit, tracees: &mut Tracees, thread: Tid) {
         let Question::Core { pid, folder } = &self.question else { return };
         let mut core = lock(&self.core);
         // After a crash, a shell or a master that exits has nothing to show.

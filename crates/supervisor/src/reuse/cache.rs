@@ -21,6 +21,12 @@ impl Key {
     }
 }
 
+impl From<Key> for u128 {
+    fn from(key: Key) -> Self {
+        key.0
+    }
+}
+
 pub(crate) struct Cache<Value> {
     /// Each value with its size.
     entries: LruCache<Key, (Value, usize)>,

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use rumormill_core::behaviour::{Behaviour, Behaviours};
 use rumormill_core::facts::Refusal;
 use rumormill_kernel::driver::Clocks;
+use rumormill_kernel::fs::SetUpFiles;
 use rumormill_kernel::linux::{Pid, Remains};
 
 use super::cache::Key;
@@ -34,6 +35,8 @@ struct HostState {
     /// How often the host has started its command.
     starts: u32,
     has_served: bool,
+    /// It sets up again after it has lost its disk.
+    set_ups: Vec<SetUpFiles>,
 }
 
 #[derive(Default)]
@@ -73,7 +76,9 @@ impl Lives {
         if self.hosts.get(&host).and_then(|state| state.life.as_ref()).is_some_and(|life| life.may_leave_remains) {
             remains = self.activate(host, Activation::new(Clocks::default(), Cause::End), &|_| None)?.remains;
         }
-        self.hosts.entry(host).or_default().life = Some(Life::default());
+        let state = self.hosts.entry(host).or_default();
+        state.life = Some(Life::default());
+        remains.set_ups.clone_from(&state.set_ups);
         Ok(remains)
     }
 
@@ -97,6 +102,7 @@ impl Lives {
         };
         life.may_leave_remains = outcome.may_leave_remains;
         state.has_served |= outcome.has_served;
+        state.set_ups.extend(outcome.set_up.clone());
         life.has_failed = outcome.failure.is_some();
         Ok(outcome)
     }

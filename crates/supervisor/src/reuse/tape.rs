@@ -57,7 +57,7 @@ fn image_key(order: Key) -> Key {
 }
 
 impl Tape {
-    fn save_image(&self, tracees: &Tracees) {
+    fn save_image(&self, tracees: &mut Tracees) {
         if let Ok(image) = tracees.freeze(self.snapshots.memo.snapshot_budget()) {
             let bytes = image.bytes;
             self.snapshots.put(image_key(self.key), image, bytes);
@@ -193,7 +193,7 @@ impl Processes {
         if let Ok((Step::Call(Call(libc::SYS_read, [0, ..])), _)) = stop
             && let Some(tape) = state.tape.take()
         {
-            tape.save_image(&state.tracees);
+            tape.save_image(&mut state.tracees);
         }
         stop
     }

@@ -1,4 +1,4 @@
-//! Keeps a supervisor and its processes on one core, which makes a system call more than twice as fast.
+//! Keeps a thread and the processes that it takes turns with on one core. That more than halves the cost of a turn.
 
 use std::io::ErrorKind;
 use std::os::linux::net::SocketAddrExt;
@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 const THIS_THREAD: Pid = Pid::from_raw(0);
 
 /// Holds the calling thread on the least used core until it is dropped.
-pub(crate) struct Pin {
+pub struct Pin {
     /// Tells the supervisors of all processes that the core is in use.
     _seat: Option<UnixDatagram>,
     allowed: CpuSet,
@@ -22,7 +22,9 @@ fn take_seat(core: usize, seat: u32) -> std::io::Result<UnixDatagram> {
 }
 
 impl Pin {
-    pub fn new() -> Self {
+    /// Moves the calling thread to its core.
+    #[must_use]
+    pub fn here() -> Self {
         let allowed = sched_getaffinity(THIS_THREAD).unwrap_or_default();
         let current = sched_getcpu().unwrap_or(0);
         let others = (0..CpuSet::count()).filter(|core| *core != current && allowed.is_set(*core) == Ok(true));
@@ -42,9 +44,9 @@ impl Drop for Pin {
     }
 }
 
-/// Moves a thread to the caller's core.
-pub(crate) fn fetch(thread: Pid) {
-    _ = sched_getaffinity(THIS_THREAD).and_then(|set| sched_setaffinity(thread, &set));
+/// Gives a thread, or the main thread of a process, the same cores as the caller.
+pub fn fetch(thread: i32) {
+    _ = sched_getaffinity(THIS_THREAD).and_then(|set| sched_setaffinity(Pid::from_raw(thread), &set));
 }
 
 #[test]

@@ -97,7 +97,7 @@ impl Machines {
         ask: &mut dyn FnMut(&Question) -> Answer,
     ) -> Result<Outcome, Refusal> {
         if self.is_pinned {
-            self.pin.get_or_insert_with(Pin::new);
+            self.pin.get_or_insert_with(Pin::here);
         }
         self.histories.entry(ticket).or_default().extend(&tasks);
         loop {
@@ -221,7 +221,7 @@ impl Machines {
         let mut answers = answers.into_iter();
         let mut difference = None;
         let is_shared = activation.is_shared;
-        let outcome = running.machine.activate(activation, &mut |question| {
+        let outcome = running.machine.activate(activation, key, &mut |question| {
             difference = difference.take().or(memo.add(key, Entry::Asks(question.clone()), is_shared).err());
             let answer = answers.next().unwrap_or_else(|| ask(question));
             key = key.then(&answer);

@@ -1,14 +1,15 @@
 //! Watches a traced thread from the thread that waits for its supervisor.
 
+use std::sync::Mutex;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64};
 use std::time::Duration;
 
-use nix::sys::signal::kill;
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::Pid;
 
-use crate::tracer::PROBE;
+use crate::lock;
+use crate::tracer::{PROBE, signal_thread};
 
 /// How often a long activation is checked for an endless loop.
 pub(crate) const TICK: Duration = Duration::from_millis(10);
@@ -17,12 +18,40 @@ pub(crate) const TICK: Duration = Duration::from_millis(10);
 #[derive(Default)]
 pub(crate) struct Progress {
     /// The real id of the thread that is running, or 0, and the number of resumptions.
-    pub thread: AtomicI32,
-    pub steps: AtomicU64,
+    thread: AtomicI32,
+    steps: AtomicU64,
+    /// Whether it has been sent a probe in this step. None is sent without this lock.
+    is_probed: Mutex<bool>,
     /// Whether that thread was stopped, because it made no system call.
     pub is_stuck: AtomicBool,
     /// The CPU time after which that happens.
     pub timeout: Duration,
+}
+
+impl Progress {
+    pub fn new(timeout: Duration) -> Self {
+        Self { timeout, ..Self::default() }
+    }
+
+    pub fn begin_step(&self, thread: Pid) {
+        self.steps.fetch_add(1, Relaxed);
+        self.thread.store(thread.as_raw(), Relaxed);
+    }
+
+    /// Returns whether the thread has been sent a probe. It gets none after this.
+    pub fn end_step(&self) -> bool {
+        let mut is_probed = lock(&self.is_probed);
+        self.thread.store(0, Relaxed);
+        std::mem::take(&mut is_probed)
+    }
+
+    fn probe(&self, thread: i32, step: u64) {
+        let mut is_probed = lock(&self.is_probed);
+        if self.thread.load(Relaxed) == thread && self.steps.load(Relaxed) == step {
+            signal_thread(thread, PROBE as i32);
+            *is_probed = true;
+        }
+    }
 }
 
 /// Watches a step that takes long.
@@ -54,7 +83,7 @@ impl Watch {
         progress.is_stuck.fetch_or(is_stuck, Relaxed);
         if is_stuck || used > 2 * self.probed_at + TICK {
             self.probed_at = used;
-            _ = kill(Pid::from_raw(thread), PROBE);
+            progress.probe(thread, step);
         }
     }
 }

@@ -177,7 +177,8 @@ impl Tracees {
     }
 
     /// Writes a core file to a folder. A debugger selects the thread `current`, if that is the process's.
-    pub fn write_core(&self, pid: Pid, current: Tid, signal: Option<i32>, folder: &Path) -> Result<Core, String> {
+    pub fn write_core(&mut self, pid: Pid, current: Tid, signal: Option<i32>, folder: &Path) -> Result<Core, String> {
+        self.stop_threads().map_err(|_| "has lost its processes")?;
         let process = self.processes.get(&pid).ok_or("has lost its processes")?;
         let mut threads: Vec<_> = self.threads.iter().filter(|(_, thread)| thread.process == pid).collect();
         threads.sort_by_key(|(id, _)| **id != current);

@@ -91,7 +91,7 @@ impl Tracees {
             return Ok(());
         }
         let (root, shared) = (Arc::clone(self.root()), Arc::clone(&self.tools.code_coverage));
-        let real = self.thread(id)?.real;
+        let real = self.thread_as_it_is(id)?.real;
         let regions = regions::read(real, "maps").map_err(|_| Errno::ESRCH)?;
         let entry = self.process_of(id)?.entry;
         let Some(executable) = regions.iter().find(|region| region.range.contains(&entry)) else { return Ok(()) };

@@ -29,7 +29,8 @@ impl Tracees {
             }
             Source::Shared(node) => (self.open_mirror(id, *node, libc::O_RDONLY)?, &b""[..]),
         };
-        let real = self.process_of(id)?.real;
+        let Process { real, listener, .. } = self.process_of(id)?;
+        let (real, listener) = (*real, listener.clone());
         let caller = self.thread(id)?;
         let mut data = Arguments::default();
         let path = data.text(path);
@@ -55,7 +56,8 @@ impl Tracees {
         let entry = value(libc::AT_ENTRY);
         let auxiliary_vector = memory::bytes_of(&vector);
         let coverage = Coverage::of(&executable.path);
-        self.processes.insert(pid, Process { loader, entry, auxiliary_vector, coverage, ..Process::new(real) });
+        self.processes
+            .insert(pid, Process { loader, entry, auxiliary_vector, coverage, ..Process::new(real, listener) });
         if let Some(layout) = &executable.layout
             && let Err(errno) = self.fill_skeleton(pid, &executable.source, layout, entry)
         {

@@ -56,7 +56,7 @@ struct SavedRegion {
 
 impl Tracees {
     /// Returns an image of at most `budget` bytes, or why there is none.
-    pub fn freeze(&self, budget: usize) -> Result<FrozenProcesses, String> {
+    pub fn freeze(&mut self, budget: usize) -> Result<FrozenProcesses, String> {
         if self.processes.values().any(|process| process.borrows_memory) {
             return Err("two of its processes had the same memory, as after vfork".into());
         }
@@ -70,6 +70,7 @@ impl Tracees {
                 "it does not fit the memory for snapshots; raise --snapshot-memory, or use fewer threads".into()
             );
         }
+        self.stop_threads().map_err(|errno| failed(errno.into()))?;
         self.freeze_all(layouts, bytes).map_err(failed)
     }
 
@@ -144,7 +145,7 @@ impl FrozenProcesses {
             if !process.is_alive() {
                 return Err(Errno::ESRCH);
             }
-            cores::fetch(process.real);
+            cores::fetch(process.real.as_raw());
             copy.fork(&self.frozen, *pid)?;
         }
         self.regions.iter().try_for_each(|region| region.restore(&mut copy))?;

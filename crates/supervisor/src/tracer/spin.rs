@@ -15,7 +15,7 @@ use rumormill_core::coverage::hash;
 use rumormill_kernel::linux::Tid;
 
 use super::memory::{self, PAGE_BYTES};
-use super::{NO_CALL, PROBE, RealId, Tracees, regions};
+use super::{NO_CALL, PROBE, RealId, Tracees, alive, regions, wait_for};
 
 /// The longest lap that each look finds, in instructions. Stepping is slow, so honest work gets a short look first.
 const LAP_LIMITS: [usize; 4] = [200, 600, 2000, 5000];
@@ -34,6 +34,12 @@ const BREAKPOINT_CODES: [i32; 2] = [libc::SI_KERNEL, libc::TRAP_HWBKPT];
 #[derive(Clone, Default)]
 pub struct Lap(Vec<u64>);
 
+impl Lap {
+    pub fn is_known(&self) -> bool {
+        !self.0.is_empty()
+    }
+}
+
 pub enum Found {
     /// The thread makes progress, and can be continued.
     Nothing,
@@ -49,7 +55,7 @@ fn state_of(registers: Registers) -> u64 {
 impl Tracees {
     /// Executes one instruction, and returns the state after it.
     pub(super) fn single_step(&mut self, id: Tid) -> nix::Result<ControlFlow<Found, u64>> {
-        let Some(&super::Thread { real, registers, .. }) = self.threads.get(&id) else { return Err(nix::Error::ESRCH) };
+        let super::Thread { real, registers, .. } = *self.thread(id)?;
         // `syscall` and `pushf` would show the program the trap flag.
         if matches!(memory::array(real, registers.rip), Ok([0x0f, 0x05] | [0x9c, _])) {
             return Ok(ControlFlow::Break(Found::Nothing));
@@ -65,8 +71,8 @@ impl Tracees {
         let real = self.thread(id)?.real;
         loop {
             ptrace::step(real, None)?;
-            match self.wait(id)? {
-                WaitStatus::Stopped(_, PROBE) => {}
+            match alive(wait_for(Some(real))?)? {
+                WaitStatus::Stopped(_, PROBE) | WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_STOP) => {}
                 WaitStatus::Stopped(_, Signal::SIGTRAP)
                     if !BREAKPOINT_CODES.contains(&ptrace::getsiginfo(real)?.si_code) =>
                 {
@@ -104,7 +110,7 @@ impl Tracees {
         let thread = self.thread(id)?;
         let real = thread.real;
         let start = state_of(thread.registers);
-        // It is within a native call, which the real kernel may yet restart.
+        // It is within a call, which the real kernel may yet restart.
         if thread.registers.orig_rax != NO_CALL {
             return Ok(Found::Nothing);
         }

@@ -4,8 +4,10 @@
 //! calls that prepare its process.
 
 use std::mem::offset_of;
+use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
+use std::rc::Rc;
 
 use nix::errno::Errno;
 use nix::libc::{self, BPF_ABS, BPF_JEQ, BPF_JMP, BPF_JSET, BPF_LD, BPF_RET, seccomp_data};
@@ -13,11 +15,26 @@ use nix::sys::personality::{self, Persona};
 use nix::sys::ptrace::{self, Options};
 use nix::sys::signal::{Signal, kill};
 use rumormill_kernel::linux::{Call, Pid};
+use rustix::process::{PidfdFlags, PidfdGetfdFlags, Resource, getrlimit, pidfd_getfd, pidfd_open};
 
 use super::stub::{self, Arguments};
+use super::sys::notifications::Listener;
 use super::{Process, RealId, Thread, Tracees, faulting, memory, reap, wait_for};
 
 const STACK_BYTES: u64 = 8 << 20;
+
+/// These are always ptrace stops. The real kernel goes on with `rt_sigreturn`, and the others nearly always need the stub.
+const STOPPING_CALLS: [i64; 9] = [
+    libc::SYS_rt_sigreturn,
+    libc::SYS_mmap,
+    libc::SYS_munmap,
+    libc::SYS_clone,
+    libc::SYS_clone3,
+    libc::SYS_fork,
+    libc::SYS_vfork,
+    libc::SYS_execve,
+    libc::SYS_exit,
+];
 
 /// A facility that this machine lacks, with the error.
 type Lack = (&'static str, Errno);
@@ -35,14 +52,20 @@ impl Tracees {
         let shell = self.tools.clocks.file.try_clone().and_then(|clocks| command.stdout(clocks).spawn());
         let shell = shell.map_err(|error| format!("cannot start /bin/sh: {error}"))?;
         let real = RealId::from_raw(shell.id().cast_signed());
-        let thread = seize(real, pid).map_err(|errno| ("ptrace", errno)).and_then(confine).map_err(|lack| {
+        let may_notify = self.tools.waiter.is_some();
+        let seized = seize(real, pid).map_err(|errno| ("ptrace", errno));
+        let confined = seized.and_then(|thread| confine(&thread, may_notify).map(|listener| (thread, listener)));
+        let (thread, listener) = confined.map_err(|lack| {
             _ = kill(real, Signal::SIGKILL);
             reap(real);
             refusal(lack)
         })?;
+        if listener.is_some() {
+            tracing::debug!("started a process; its calls are notifications");
+        }
         faulting::match_tracees();
         self.threads.insert(pid, thread);
-        self.processes.insert(pid, Process::new(real));
+        self.processes.insert(pid, Process::new(real, listener.map(Rc::new)));
         Ok(())
     }
 }
@@ -82,12 +105,15 @@ fn seize(real: RealId, pid: Pid) -> nix::Result<Thread> {
     Ok(thread)
 }
 
-fn confine(thread: Thread) -> Result<Thread, Lack> {
+/// Returns the listener of the new filter, if that notifies.
+fn confine(thread: &Thread, may_notify: bool) -> Result<Option<Listener>, Lack> {
     let mut arguments = Arguments::default();
     let zeros = arguments.words(&[0, 0]);
-    let instructions = filter();
-    let program = [instructions.len() as u64, arguments.words(&instructions)];
-    let program = arguments.words(&program);
+    let [notifying, stopping] = [libc::SECCOMP_RET_USER_NOTIF, libc::SECCOMP_RET_TRACE].map(|action| {
+        let instructions = filter(action);
+        let program = [instructions.len() as u64, arguments.words(&instructions)];
+        arguments.words(&program)
+    });
     arguments.send(thread.real).map_err(|errno| ("ptrace", errno))?;
     memory::limit(thread.real, libc::RLIMIT_STACK, STACK_BYTES)
         .map_err(|error| ("a stack of 8 MiB", Errno::from_raw(error)))?;
@@ -98,13 +124,32 @@ fn confine(thread: Thread) -> Result<Thread, Lack> {
     need("turning off core dumps", libc::SYS_setrlimit, &[libc::RLIMIT_CORE.into(), zeros])?;
     need("trapping rdtsc", libc::SYS_prctl, &[libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64])?;
     need("seccomp filters", libc::SYS_prctl, &[libc::PR_SET_NO_NEW_PRIVS as u64, 1])?;
-    let mode = [libc::SECCOMP_SET_MODE_FILTER.into(), libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW, program];
-    need("seccomp filters", libc::SYS_seccomp, &mode)?;
-    Ok(thread)
+    let install = |program, flags| {
+        let mode = [libc::SECCOMP_SET_MODE_FILTER.into(), libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW | flags, program];
+        need("seccomp filters", libc::SYS_seccomp, &mode)
+    };
+    // A process can have only one listener, and a container's runtime may have taken that.
+    if let Some(process) = may_notify.then(|| access_to_descriptors(thread.real)).flatten()
+        && let Ok(theirs) = install(notifying, libc::SECCOMP_FILTER_FLAG_NEW_LISTENER)
+    {
+        let ours = pidfd_getfd(process, theirs as i32, PidfdGetfdFlags::empty());
+        let ours = ours.map_err(|errno| ("pidfd_getfd", Errno::from_raw(errno.raw_os_error())))?;
+        need("ptrace", libc::SYS_close, &[theirs])?;
+        return Ok(Some(Listener::new(ours)));
+    }
+    install(stopping, 0).map(|_| None)
 }
 
-/// Returns a filter that traces all calls but the native ones, those of the stub, and plain allocations with `mmap`.
-fn filter() -> Vec<u64> {
+/// Returns a pidfd with which we can take a descriptor of a process. Snapshots keep theirs, so half of ours is the limit.
+fn access_to_descriptors(process: RealId) -> Option<OwnedFd> {
+    let process = pidfd_open(rustix::process::Pid::from_raw(process.as_raw())?, PidfdFlags::empty()).ok()?;
+    let taken = pidfd_getfd(&process, stub::CLOCK_FILE as i32, PidfdGetfdFlags::empty()).ok()?;
+    let limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+    (u64::from(taken.as_raw_fd().cast_unsigned()) < limit / 2).then_some(process)
+}
+
+/// Returns a filter with this action for all calls but the native ones, those of the stub, and plain allocations.
+fn filter(action: u32) -> Vec<u64> {
     const X86_64: u32 = 0xc000_003e;
     // A `sock_filter` has a code, how many instructions to skip if a test holds and if not, and an operand.
     let instruction = |code: u32, if_true: u64, if_false: u64, operand: u32| {
@@ -135,8 +180,12 @@ fn filter() -> Vec<u64> {
         load(after_call + size_of::<u32>()),
         skip_unless(BPF_JEQ, (stub::BREAKPOINT >> u32::BITS) as u32, 1),
         allow,
-        end(libc::SECCOMP_RET_TRACE),
+        load(offset_of!(seccomp_data, nr)),
     ]);
+    for number in STOPPING_CALLS {
+        filter.extend([skip_unless(BPF_JEQ, number as u32, 1), end(libc::SECCOMP_RET_TRACE)]);
+    }
+    filter.push(end(action));
     filter
 }
 

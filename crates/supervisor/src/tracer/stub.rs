@@ -16,9 +16,11 @@ use super::{FAULTS, NO_CALL, RealId, Thread, sys, wait_for};
 /// A terabyte below the libraries, in the range that sanitizers leave to the program.
 const ADDRESS: u64 = 0x7f00_0000_0000;
 
+pub const SYSCALL: [u8; 2] = [0x0f, 0x05];
+pub const SYSCALL_BYTES: u64 = SYSCALL.len() as u64;
+
 /// `syscall; int3`
-const CODE: [u8; 3] = [0x0f, 0x05, 0xcc];
-pub const SYSCALL_BYTES: u64 = 2;
+const CODE: [u8; 3] = [SYSCALL[0], SYSCALL[1], 0xcc];
 pub const BREAKPOINT: u64 = ADDRESS + SYSCALL_BYTES;
 
 pub const VDSO: u64 = ADDRESS - PAGE_BYTES;

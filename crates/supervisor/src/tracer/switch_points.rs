@@ -15,12 +15,12 @@ use rumormill_kernel::linux::{Step, Tid};
 
 use super::guards::Guard;
 use super::spin::Found;
-use super::{Process, RealId, Tracees, functions, regions};
+use super::{Process, RealId, Tracees, functions, memory, regions, stub};
 
 /// The instruction `int3`.
 pub(super) const BREAKPOINT: u8 = 0xcc;
 
-/// The instruction `pushf`. A step over it would leave the trap flag on the program's stack.
+/// The instruction `pushf`.
 const PUSH_FLAGS: u8 = 0x9c;
 
 /// The switch points of one process.
@@ -67,6 +67,12 @@ impl SwitchPoints {
     }
 }
 
+/// A step over `pushf` would leave the trap flag on the program's stack, and one over `syscall` would wait for a reply.
+fn can_step_over(thread: RealId, address: u64, first_byte: u8) -> bool {
+    let [escape, call] = stub::SYSCALL;
+    first_byte != PUSH_FLAGS && !(first_byte == escape && memory::array(thread, address + 1) == Ok([call]))
+}
+
 /// Replaces a byte of code, and returns the old one.
 pub(super) fn swap(thread: RealId, address: u64, byte: u8) -> nix::Result<u8> {
     let mut word = ptrace::read(thread, address as ptrace::AddressType)?.to_le_bytes();
@@ -77,27 +83,27 @@ pub(super) fn swap(thread: RealId, address: u64, byte: u8) -> nix::Result<u8> {
 impl Tracees {
     /// Sets breakpoints in a thread's executable, at these distances from its entry point.
     pub fn set_switch_points(&mut self, id: Tid, offsets: impl Iterator<Item = i64>) -> nix::Result<()> {
+        let real = self.thread(id)?.real;
         let process = self.process_of(id)?;
         let (words, _) = process.auxiliary_vector.as_chunks();
         let mut entries = words.chunks(2).map(|entry| [entry[0], entry[1]].map(u64::from_ne_bytes));
         let [_, entry] = entries.find(|[kind, _]| *kind == libc::AT_ENTRY).ok_or(Errno::ENOEXEC)?;
         let addresses = offsets.map(|offset| entry.wrapping_add_signed(offset)).enumerate();
-        let originals =
-            addresses.map(|(index, address)| Ok((address, (index, swap(process.real, address, BREAKPOINT)?))));
+        let originals = addresses.map(|(index, address)| Ok((address, (index, swap(real, address, BREAKPOINT)?))));
         process.switch_points.originals = Rc::new(originals.collect::<nix::Result<_>>()?);
-        let regions = regions::read(process.real, "maps").map_err(|_| Errno::ESRCH)?;
+        let regions = regions::read(real, "maps").map_err(|_| Errno::ESRCH)?;
         regions.iter().filter(|region| region.range.contains(&entry)).try_for_each(|region| self.guard(id, region))
     }
 
     /// Sets breakpoints at these groups of the functions in a thread's process. Earlier ones stay.
     pub fn break_at_functions(&mut self, id: Tid, groups: u64, edition: u64) -> nix::Result<()> {
         let root = Arc::clone(self.root());
-        let real = self.thread(id)?.real;
         let tools = Rc::clone(&self.tools);
         let process = self.process_of(id)?;
         if process.borrows_memory || process.switch_points.edition.replace(edition) == Some(edition) {
             return Ok(());
         }
+        let real = self.thread(id)?.real;
         let regions = regions::read(real, "maps").map_err(|_| Errno::ESRCH)?;
         for region in regions.iter().filter(|region| region.access == "r-xp") {
             let mapped = region.offset..region.offset + region.length();
@@ -111,7 +117,7 @@ impl Tracees {
                 let is_for_coverage = replaced == BREAKPOINT && points.original_at(address).is_none();
                 let covered = coverage.function_at(address).filter(|_| is_for_coverage);
                 let original = covered.map_or(replaced, |function| function.first_byte);
-                if original == PUSH_FLAGS {
+                if !can_step_over(real, address, original) {
                     swap(real, address, replaced)?;
                 } else if original != BREAKPOINT {
                     Rc::make_mut(&mut points.originals).insert(address, (0, original));

@@ -3,6 +3,7 @@
 
 pub mod faulting;
 pub mod lending;
+pub mod notifications;
 
 use std::fs::File;
 use std::io;
