@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, is_dataclass, replace
 from enum import Enum
 from itertools import chain, groupby
+from json.encoder import encode_basestring_ascii as _quote
 from random import Random
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
@@ -270,7 +271,8 @@ class Context:
         return sorted(self._peer.disk or ())
 
     def _write(self, key: str, text: str | None, wait: bool) -> None:
-        self._effect("write", [key.encode().decode("latin-1"), text, bool(wait)])
+        octets, value = _quote(key.encode().decode("latin-1")), "null" if text is None else _quote(text)
+        self._effects.append(f'{{"write":[{octets},{value},{"true" if wait else "false"}]}}')
         disk = self._peer.disk = self._peer.disk or {}
         if text is None:
             disk.pop(key, None)
@@ -289,7 +291,7 @@ class Context:
         if call.id is None:
             self._effect("indicate", f"{call.f}: {_encode(result)}")
         else:
-            self._effect("complete", [call.id, _encode(result)])
+            self._effects.append(f'{{"complete":[{call.id},{_quote(_encode(result))}]}}')
 
     def progress(self, target: str, current: int, goal: int) -> None:
         """Reports progress towards a target, which is met when `current >= goal`."""
@@ -376,7 +378,7 @@ class Context:
 
     def _publish(self, name: str, value: int, *fields: object) -> None:
         text = _printable("\t".join([str(field)[:200].replace("\t", " ") for field in fields]))
-        self._effect("publish", [name, int(_natural(value)), text])
+        self._effects.append(f'{{"publish":["{name}",{_natural(value)},{_quote(text)}]}}')
 
     def _effect(self, name: str, fields: object) -> None:
         self._effects.append(f'{{"{name}":{_encode(fields)}}}')

@@ -32,7 +32,7 @@ OK = '{"ok":true}'
 NO_EFFECTS = '{"effects":[]}'
 
 # The replies of a batch are sent this often, in seconds, so that the host can work on them meanwhile.
-FLUSH_EVERY = 0.0002
+FLUSH_EVERY = 0.001
 
 # Each read allocates this much. From 128 KiB on, the C library would map and unmap memory for every read.
 READ_BYTES = 1 << 16
@@ -240,12 +240,14 @@ class Child:
         return self.activate("on_start", fields)
 
     def message(self, fields: list[Any]) -> str:
-        # `activate`, inlined for the most frequent command.
+        # `activate` and the usual case of `effects`, inlined for the most frequent command.
         handle, nanos, seed, sender, body = fields
         peer: Any = self.peers.get(handle) or self.peer(handle)
         cx = Context(peer, nanos, seed)
         if (result := peer.state.on_message(cx, sender, restore(body) if self.has_tags else body)) is not None:
             refuse_lazy_result("on_message", peer.state.on_message, result)
+        if peer.run.watch is None and not self.printed.tell():
+            return f'{{"effects":[{",".join(cx._effects)}]}}'
         return self.effects(handle, cx)
 
     def timer(self, fields: list[Any]) -> str:

@@ -166,6 +166,14 @@ impl Connection {
         self.failure.is_some()
     }
 
+    /// Gives the child the same cores as this thread.
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    pub(super) fn fetch_child(&self) {
+        if let Some(process) = &self.process {
+            rumormill_supervisor::cores::fetch(process.child.id().cast_signed());
+        }
+    }
+
     pub(super) fn new_handle(&mut self) -> Handle {
         self.last_handle += 1;
         self.last_handle

@@ -43,6 +43,35 @@ impl Drop for Sharing {
     }
 }
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod one_core {
+    use rumormill_supervisor::cores::Pin;
+
+    use crate::lock_step::{Shared, lock};
+
+    /// Holds this thread and its child on one core until it is dropped. They take turns, and waking another core for
+    /// each turn would double the CPU time.
+    pub(super) struct OneCore<'a> {
+        pin: Option<Pin>,
+        child: &'a Shared,
+    }
+
+    impl<'a> OneCore<'a> {
+        pub(super) fn share(child: &'a Shared) -> Self {
+            let pin = Some(Pin::here());
+            lock(child).fetch_child();
+            Self { pin, child }
+        }
+    }
+
+    impl Drop for OneCore<'_> {
+        fn drop(&mut self) {
+            self.pin = None;
+            lock(self.child).fetch_child();
+        }
+    }
+}
+
 impl ChildPool {
     /// Calls `job` until it returns false, with up to `width` calls in progress at once if the program allows that.
     pub fn interleave(&self, width: usize, job: &(dyn Fn() -> bool + Sync)) {
@@ -52,6 +81,8 @@ impl ChildPool {
         };
         SHARED.set(Some(lease.child.clone()));
         let _sharing = Sharing;
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        let _core = one_core::OneCore::share(&lease.child);
         let has_jobs = AtomicBool::new(true);
         let work = || {
             while job() {
