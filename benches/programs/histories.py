@@ -2,7 +2,8 @@
 
 Usage: cargo xtask bench histories
 
-RUMORMILL_PORCUPINE names Porcupine's test binary, in its checkout. The two tools must agree on every verdict.
+RUMORMILL_PORCUPINE names Porcupine's test binary, in its checkout. The two tools must agree on every verdict,
+and are compared by CPU time.
 """
 
 import os
@@ -41,11 +42,11 @@ def groups(checkout: Path) -> dict[str, list[History]]:
 
 def compare(porcupine: Path) -> None:
     def theirs(history: History) -> float:
-        return measure(porcupine, f"-test.run=^{history.test}$", cwd=porcupine.parent).wall
+        return measure(porcupine, f"-test.run=^{history.test}$", cwd=porcupine.parent).cpu
 
     def ours(history: History) -> float:
         file = porcupine.parent / "test_data" / history.file
-        return measure(RUMORMILL, "check", "--model", history.model, file, codes=[0 if history.is_valid else 1]).wall
+        return measure(RUMORMILL, "check", "--model", history.model, file, codes=[0 if history.is_valid else 1]).cpu
 
     table("Files", "Porcupine", "Rumormill", "Ratio")
     for title, histories in groups(porcupine.parent).items():

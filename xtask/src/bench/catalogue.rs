@@ -41,6 +41,7 @@ pub const BENCHMARKS: &[Benchmark] = &[
     benchmark("programs", Script("supervised.py"), "the costs of whole programs in virtual time"),
     benchmark("servers", Script("servers.py"), "searches of whole programs, with and without snapshots"),
     benchmark("images", Script("images.py"), "seeds from an image, beside the same programs installed"),
+    benchmark("speed-ups", LongScript("programs/speed_ups.py"), "CPU times beside another checkout; takes CHECKOUT"),
     benchmark("server-bugs", LongScript("server-bugs/run.py"), "published bugs of real servers; takes hours"),
     benchmark("mutants", LongScript("mutants/run.py"), "the score of the search on mutants of protocols and servers"),
     benchmark("tactics", LongScript("server-bugs/tactics.py"), "each strike and signal, beside a search without it"),
