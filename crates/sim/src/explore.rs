@@ -46,21 +46,6 @@ pub fn explore(
     progress: impl Fn(Explored) + Sync,
     cancel: &AtomicBool,
 ) -> Exploration {
-    explore_by(seeds, threads, &run, &progress, cancel, &|step| while step() {})
-}
-
-/// Runs the next seed, or returns false if none is left.
-pub(crate) type Step<'a> = dyn Fn() -> bool + Sync + 'a;
-
-/// Like [`explore`], but each thread calls `drive`, which must call its argument until that returns false.
-pub(crate) fn explore_by(
-    seeds: std::ops::RangeInclusive<u64>,
-    threads: u32,
-    run: &(dyn Fn(u64) -> SeedResult + Sync),
-    progress: &(dyn Fn(Explored) + Sync),
-    cancel: &AtomicBool,
-    drive: &(dyn Fn(&Step<'_>) + Sync),
-) -> Exploration {
     let (first, last) = (*seeds.start(), *seeds.end());
     let total = if seeds.is_empty() { 0 } else { (last - first).saturating_add(1) };
     let (next, tried, lowest) = (AtomicU64::new(0), AtomicU64::new(0), AtomicU64::new(u64::MAX));
@@ -82,7 +67,7 @@ pub(crate) fn explore_by(
         progress(Explored { tried: tried.fetch_add(1, Ordering::Relaxed) + 1, total, failing });
         true
     };
-    let work = || drive(&step);
+    let work = || while step() {};
     std::thread::scope(|scope| {
         (1..threads).for_each(|_| drop(scope.spawn(work)));
         work();

@@ -45,6 +45,7 @@ pub(crate) mod liveness;
 pub(crate) mod neighbours;
 pub(crate) mod part;
 mod planner;
+mod queue;
 pub(crate) mod rounds;
 pub(crate) mod sizes;
 pub(crate) mod subject;

@@ -3,16 +3,17 @@
 use std::ops::RangeInclusive;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::ThreadId;
 
 use rumormill_core::Duration;
 
 use super::jobs::{Job, JobOutput, Worker};
 use super::part::{Failed, Part};
 use super::planner::Planner;
+use super::queue::Queue;
 use super::{Progress, Round, Search, Table, kept};
+use crate::catch_panic;
 use crate::evidence::{Summary, Witnessed};
-use crate::explore::{Step, explore_by};
-use crate::{SeedResult, catch_panic};
 
 /// Returns a function that is true once the search is cancelled, or `budget` has passed since this call.
 pub(crate) fn deadline(search: &Search<'_>, budget: Option<Duration>) -> impl Fn() -> bool + Sync {
@@ -48,6 +49,7 @@ pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>, time_budget: 
     }
     let mut examples = Vec::new();
     let mut may_interleave = true;
+    let queue = Queue::new();
     let mut rows = Vec::new();
     let mut count = |failed: &Failed| {
         failed.cause().add_to(&mut causes);
@@ -58,7 +60,7 @@ pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>, time_budget: 
             has_failed.store(true, Ordering::Relaxed);
         }
     };
-    for mut output in if has_table { run_rows(search, &mut planner, time_budget) } else { Vec::new() } {
+    for mut output in if has_table { run_rows(search, &queue, &mut planner, time_budget) } else { Vec::new() } {
         summary.add(&mut output.totals);
         witnessed.merge(output.witnessed);
         rows.extend(output.row);
@@ -71,7 +73,7 @@ pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>, time_budget: 
         && let Some(jobs) = planner.next_round(summary.seeds)
     {
         let worker = Worker { search, is_over: &is_over, fork: None };
-        for mut output in run_jobs(&worker, &jobs, &mut may_interleave) {
+        for mut output in run_jobs(&worker, &queue, &jobs, &mut may_interleave) {
             planner.learn(&mut output);
             summary.add(&mut output.totals);
             witnessed.merge(output.witnessed);
@@ -107,7 +109,12 @@ fn ignore_code(search: &Search<'_>, common: &[u64]) {
 }
 
 /// Runs the rows of the table. Those of single services all run, also after a failure.
-fn run_rows(search: &Search<'_>, planner: &mut Planner, time_budget: Option<Duration>) -> Vec<JobOutput> {
+fn run_rows(
+    search: &Search<'_>,
+    queue: &Queue<ThreadId>,
+    planner: &mut Planner,
+    time_budget: Option<Duration>,
+) -> Vec<JobOutput> {
     let shares = if search.opening.shares_time { 2 } else { 1 };
     let is_over = deadline(search, time_budget.map(|budget| budget / shares));
     let worker = Worker { search, is_over: &is_over, fork: None };
@@ -120,7 +127,7 @@ fn run_rows(search: &Search<'_>, planner: &mut Planner, time_budget: Option<Dura
         }
         let rows = search.opening.rows.iter().enumerate().filter(|(_, (its_round, ..))| *its_round == round);
         let jobs = Vec::from_iter(rows.map(|(index, _)| Job::Row { seed, index }));
-        for mut output in run_jobs(&worker, &jobs, &mut false) {
+        for mut output in run_jobs(&worker, queue, &jobs, &mut false) {
             planner.learn_row(&mut output);
             outputs.push(output);
         }
@@ -130,43 +137,67 @@ fn run_rows(search: &Search<'_>, planner: &mut Planner, time_budget: Option<Dura
     outputs
 }
 
+/// Runs the next job, or returns false if none is left.
+type Step<'a> = dyn Fn() -> bool + Sync + 'a;
+
+/// Returns the seed of the start that a job shares with others, if that matters for who should run it.
+fn start_of(search: &Search<'_>, job: &Job) -> Option<u64> {
+    if search.threads == 1 || !search.subject.reuses_work() {
+        return None;
+    }
+    // The job itself reports settings that panic.
+    let plan = catch_panic(|| search.settings_of(job.seed()).plan).ok()?;
+    plan.shared_start(job.seed()).map(|start| start.seed)
+}
+
 /// Runs jobs in parallel and returns their results in order. Stops at the first failure unless `tries_all_seeds`.
 ///
 /// Interleaved runs share a process, so one can make another fail. The first failure among them therefore clears
 /// `may_interleave`, and every job that has not passed runs again.
-fn run_jobs(worker: &Worker<'_>, jobs: &[Job], may_interleave: &mut bool) -> Vec<JobOutput> {
+fn run_jobs(worker: &Worker<'_>, queue: &Queue<ThreadId>, jobs: &[Job], may_interleave: &mut bool) -> Vec<JobOutput> {
     let search = worker.search;
-    let Some(last) = (jobs.len() as u64).checked_sub(1) else { return Vec::new() };
+    let Some(last) = jobs.len().checked_sub(1) else { return Vec::new() };
     let results: Vec<OnceLock<JobOutput>> = jobs.iter().map(|_| OnceLock::new()).collect();
     // The time budget does not end the repetition of a failed job, because the search would then pass unchecked.
     let has_failed: Vec<AtomicBool> = jobs.iter().map(|_| AtomicBool::new(false)).collect();
     let repeater = Worker { is_over: &|| search.is_cancelled(), ..*worker };
-    let run = |index: usize, is_interleaved: bool| {
+    let run_next = || loop {
+        let index = queue.take(std::thread::current().id())?;
         let worker = if has_failed[index].load(Ordering::Relaxed) { &repeater } else { worker };
-        if results[index].get().is_some() || (worker.is_over)() {
-            return SeedResult::Holds;
+        if results[index].get().is_none() && !(worker.is_over)() {
+            return Some((index, worker.run_job(&jobs[index])));
         }
-        let seed = jobs[index].seed();
-        let output = search.subject.at_home(|| worker.run_job(&jobs[index]));
+    };
+    let step = |is_interleaved: bool| {
+        let Some((index, output)) = search.subject.at_home(run_next) else { return false };
         let goes_on = search.tries_all_seeds || matches!(jobs[index], Job::Row { .. });
         let stops = output.failure.is_some() && (is_interleaved || !goes_on);
+        if stops {
+            queue.fail(index);
+        }
         if stops && is_interleaved {
             has_failed[index].store(true, Ordering::Relaxed);
         } else {
+            let seed = jobs[index].seed();
             output.outcome.into_iter().for_each(|outcome| (search.progress)(Progress::Tried { seed, outcome }));
             _ = results[index].set(output);
         }
-        if stops { SeedResult::Fails(String::new()) } else { SeedResult::Holds }
+        true
     };
     let threads = search.threads.min(jobs.len() as u32);
     let first_failing = |is_interleaved: bool, drive: &(dyn Fn(&Step<'_>) + Sync)| {
-        let run = |index: u64| run(index as usize, is_interleaved);
-        explore_by(0..=last, threads, &run, &|_| {}, &AtomicBool::new(false), drive).failing.map(|(index, _)| index)
+        queue.fill(jobs.iter().map(|job| start_of(search, job)));
+        let work = || drive(&|| step(is_interleaved));
+        std::thread::scope(|scope| {
+            (1..threads).for_each(|_| drop(scope.spawn(work)));
+            work();
+        });
+        queue.first_failed()
     };
     if let Some(interleave) = search.subject.interleave.as_ref().filter(|_| *may_interleave) {
         let width = jobs.len().div_ceil(threads as usize);
         *may_interleave = first_failing(true, &|step| _ = catch_panic(|| interleave(width, step))).is_none();
     }
     let last = first_failing(false, &|step| while step() {}).unwrap_or(last);
-    results.into_iter().take(last as usize + 1).filter_map(OnceLock::into_inner).collect()
+    results.into_iter().take(last + 1).filter_map(OnceLock::into_inner).collect()
 }
