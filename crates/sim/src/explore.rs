@@ -67,11 +67,7 @@ pub fn explore(
         progress(Explored { tried: tried.fetch_add(1, Ordering::Relaxed) + 1, total, failing });
         true
     };
-    let work = || while step() {};
-    std::thread::scope(|scope| {
-        (1..threads).for_each(|_| drop(scope.spawn(work)));
-        work();
-    });
+    on_threads(threads, &|| while step() {});
     let failing = failing.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner);
     let cancelled = cancel.load(Ordering::Relaxed) && failing.is_none() && tried.load(Ordering::Relaxed) < total;
     let held = match &failing {
@@ -79,6 +75,20 @@ pub fn explore(
         None => tried.load(Ordering::Relaxed),
     };
     Exploration { failing, held, cancelled }
+}
+
+/// Calls `work` on so many threads at once, of which the caller is one.
+pub(crate) fn on_threads(threads: u32, work: &(dyn Fn() + Sync)) {
+    std::thread::scope(|scope| {
+        (1..threads).for_each(|_| drop(scope.spawn(work)));
+        work();
+    });
+}
+
+pub(crate) type ThreadId = std::thread::ThreadId;
+
+pub(crate) fn this_thread() -> ThreadId {
+    std::thread::current().id()
 }
 
 pub(crate) fn available_threads() -> u32 {

@@ -3,7 +3,6 @@
 use std::ops::RangeInclusive;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread::ThreadId;
 
 use rumormill_core::Duration;
 
@@ -14,6 +13,7 @@ use super::queue::Queue;
 use super::{Progress, Round, Search, Table, kept};
 use crate::catch_panic;
 use crate::evidence::{Summary, Witnessed};
+use crate::explore::{ThreadId, on_threads, this_thread};
 
 /// Returns a function that is true once the search is cancelled, or `budget` has passed since this call.
 pub(crate) fn deadline(search: &Search<'_>, budget: Option<Duration>) -> impl Fn() -> bool + Sync {
@@ -162,7 +162,7 @@ fn run_jobs(worker: &Worker<'_>, queue: &Queue<ThreadId>, jobs: &[Job], may_inte
     let has_failed: Vec<AtomicBool> = jobs.iter().map(|_| AtomicBool::new(false)).collect();
     let repeater = Worker { is_over: &|| search.is_cancelled(), ..*worker };
     let run_next = || loop {
-        let index = queue.take(std::thread::current().id())?;
+        let index = queue.take(this_thread())?;
         let worker = if has_failed[index].load(Ordering::Relaxed) { &repeater } else { worker };
         if results[index].get().is_none() && !(worker.is_over)() {
             return Some((index, worker.run_job(&jobs[index])));
@@ -187,11 +187,7 @@ fn run_jobs(worker: &Worker<'_>, queue: &Queue<ThreadId>, jobs: &[Job], may_inte
     let threads = search.threads.min(jobs.len() as u32);
     let first_failing = |is_interleaved: bool, drive: &(dyn Fn(&Step<'_>) + Sync)| {
         queue.fill(jobs.iter().map(|job| start_of(search, job)));
-        let work = || drive(&|| step(is_interleaved));
-        std::thread::scope(|scope| {
-            (1..threads).for_each(|_| drop(scope.spawn(work)));
-            work();
-        });
+        on_threads(threads, &|| drive(&|| step(is_interleaved)));
         queue.first_failed()
     };
     if let Some(interleave) = search.subject.interleave.as_ref().filter(|_| *may_interleave) {
