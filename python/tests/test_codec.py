@@ -64,6 +64,14 @@ def test_plain_json_is_written_as_by_the_standard_library():
     assert unpack(pack(value)) == json.loads(json.dumps(value))
 
 
+@pytest.mark.parametrize(
+    "value",
+    [{"py:lang": "3.11"}, {"py:tuple": [1]}, [{"a": {"py:dict": {"py:set": []}}}], {"py:x": Box(2)}],
+)
+def test_a_dict_that_looks_like_a_tagged_value_stays_a_dict(value):
+    assert unpack(pack(value)) == value
+
+
 def test_equal_sets_have_the_same_text():
     assert list({0, 8}) != list({8, 0})
     assert pack({0, 8, "a"}) == pack({"a", 8, 0}) == '{"py:set":[0,8,"a"]}'
