@@ -31,6 +31,8 @@ export interface Timeline {
   to: number;
   live: boolean;
   recorded: boolean;
+  /** Whether a part of the recording has yet to be read, so that this timeline is incomplete. */
+  loading: boolean;
   /** Total number of recorded events. */
   total: number;
   /** Whether any peer has entered a state of a statechart. */

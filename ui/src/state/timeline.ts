@@ -62,7 +62,7 @@ export function followTimeline(): void {
     const load = async () => {
       clearTimeout(timer);
       // Read this before the request, so that a run that ends meanwhile is polled once more.
-      const isRunning = of.present.state !== "ended" || of.loading !== null;
+      let isRunning = of.present.state !== "ended" || of.loading !== null;
       if (document.hidden) {
         timer = setTimeout(() => void load(), POLL_INTERVAL_MS);
         return;
@@ -71,6 +71,8 @@ export function followTimeline(): void {
         const loaded = await recording.timeline(run, COLUMNS, stop.signal);
         if (stop.signal.aborted) return;
         timeline.value = loaded;
+        // The WebSocket may not have said so yet.
+        isRunning ||= loaded.loading;
         // While the cursor is in the past, the WebSocket does not report that the run has ended.
         if (!loaded.live && of.present.state !== "ended") await refreshRun();
         timelineError.value = null;

@@ -33,6 +33,8 @@ pub(super) struct TimelineResponse {
     live: bool,
     /// Whether the run is recorded, and can therefore be played back.
     recorded: bool,
+    /// Whether a part of the recording has yet to be read, so that this timeline is incomplete.
+    loading: bool,
     /// Number of events so far.
     total: u64,
     /// Whether any peer has entered a state of a statechart.
@@ -72,6 +74,7 @@ fn response(found: &Found, width: usize) -> TimelineResponse {
         to: to.as_secs_f64(),
         live,
         recorded: run.folder.is_some(),
+        loading: view.is_loading(),
         total: view.log().seen().max(recorded),
         has_states: view.timeline().has_states(),
         down: (!live).then(|| (1..=run.peers).filter(is_down).count()),

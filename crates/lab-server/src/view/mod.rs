@@ -209,6 +209,10 @@ impl View {
         self.streams_links = self.groups.is_none();
     }
 
+    pub(crate) const fn is_loading(&self) -> bool {
+        self.loading.is_some()
+    }
+
     /// Sets the fraction of the recording read so far, from 0 to 1; `None` when loading is complete.
     pub fn set_loading(&mut self, loading: Option<f64>) {
         self.loading = loading;
