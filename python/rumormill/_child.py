@@ -234,7 +234,8 @@ class Child:
 
     def start(self, fields: list[Any]) -> str:
         peer = self.peer(fields[0])
-        peer.disk = {key.encode("latin-1").decode(): value for key, value in fields[3]["entries"]} or None
+        entries = fields[3]["entries"]
+        peer.disk = {key.encode("latin-1").decode(errors="surrogatepass"): value for key, value in entries} or None
         peer.state = class_of(self.protocol, peer)()
         peer.tampers = isinstance(peer.state, Byzantine)
         return self.activate("on_start", fields)

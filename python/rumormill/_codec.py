@@ -100,19 +100,25 @@ parse = json.JSONDecoder().raw_decode
 
 def pack(value: object) -> str:
     """Writes a message, a timer or a stored value."""
-    text = encode_with_tags(value)
+    try:
+        text = encode_with_tags(value)
+    except ValueError:
+        # JSON has neither infinity nor NaN.
+        return encode_with_tags(escaped(value))
     if TAG_IN_JSON in text and isinstance(value, (dict, list, tuple)):
         return encode_with_tags(escaped(value))
     return text
 
 
 def escaped(value: object) -> object:
-    """Replaces each of the user's dicts that `restore` would take for a tagged value."""
+    """Tags the floats that JSON lacks, and each of the user's dicts that `restore` would take for a tagged value."""
+    if isinstance(value, float):
+        return tagged(float(value))
     if isinstance(value, (list, tuple)):
         return [escaped(item) for item in value]
     if not isinstance(value, dict):
         return value
-    fields = {key: escaped(item) for key, item in value.items()}
+    fields = {json.dumps(key) if isinstance(key, float) else key: escaped(item) for key, item in value.items()}
     looks_tagged = len(fields) == 1 and str(*fields).startswith(TAG)
     return {f"{TAG}dict": list(fields.items())} if looks_tagged else fields
 

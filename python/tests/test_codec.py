@@ -2,6 +2,7 @@
 
 import enum
 import json
+import math
 from collections import defaultdict, deque
 from dataclasses import dataclass
 from typing import Any, NamedTuple
@@ -70,6 +71,16 @@ def test_plain_json_is_written_as_by_the_standard_library():
 )
 def test_a_dict_that_looks_like_a_tagged_value_stays_a_dict(value):
     assert unpack(pack(value)) == value
+
+
+@pytest.mark.parametrize("value", [math.inf, {"a": [-math.inf, 0.5, math.nan]}, [Box(1), {"py:x": math.inf}]])
+def test_a_float_that_json_lacks_travels_in_plain_values_too(value):
+    assert repr(unpack(pack(value))) == repr(value)
+
+
+def test_an_infinite_key_becomes_a_string_as_in_the_standard_library():
+    value = {math.inf: 1, 0.5: 2}
+    assert unpack(pack(value)) == json.loads(json.dumps(value))
 
 
 def test_equal_sets_have_the_same_text():

@@ -68,6 +68,25 @@ class Node(Protocol):
     assert (messages["delivered"], messages["dropped"]) == (5, 1)
 
 
+def test_any_key_and_any_float_survive_a_restart():
+    source = """
+class Odd(Protocol):
+    def on_start(self, cx):
+        self.has_restarted = cx.now > 0
+        disk = {"é": float("inf"), "\\udc80": [float("-inf")]}
+        if self.has_restarted:
+            assert {key: cx.stored(key) for key in cx.stored_keys()} == disk
+        for key, value in disk.items():
+            cx.persist(key, value)
+        cx.set_timer(1)
+
+    def on_timer(self, cx, timer):
+        assert self.has_restarted == (cx.me == 2)
+        cx.done()
+"""
+    run(write(source, RESTART))
+
+
 def test_cancelling_removes_only_the_pending_timers_with_that_value():
     source = """
 class Timers(Protocol):
