@@ -30,14 +30,27 @@ fn a_power_cut_loses_only_what_is_younger_than_the_write_back() {
     }
 }
 
-#[test]
-fn an_old_store_to_a_mapped_file_is_durable() {
+fn host_that_stores_to_a_mapped_file() -> String {
     let script = "import mmap, os, time\nis_new = not os.path.exists('f')\nfd = os.open('f', os.O_CREAT | os.O_RDWR)\n\
                   os.ftruncate(fd, 4); os.fsync(fd); it = mmap.mmap(fd, 4)\nif is_new: it[:] = b'1234'\n\
                   assert it[:] == b'1234'\nwhile True: time.sleep(1)";
-    let host = format!("host('a', ['python3', '-Sc', {script:?}])");
+    format!("host('a', ['python3', '-Sc', {script:?}])")
+}
+
+#[test]
+fn an_old_store_to_a_mapped_file_is_durable() {
+    let host = host_that_stores_to_a_mapped_file();
     assert!(!causes(&host, &cut_at(9)).is_empty());
     assert!(causes(&host, &cut_at(50)).is_empty());
+}
+
+#[test]
+fn a_lost_store_to_a_mapped_file_is_told_before_its_power_cut() {
+    let folder = folder();
+    write(folder.path(), &format!("[{}]", host_that_stores_to_a_mapped_file()), &cut_at(9));
+    let found = rumormill(folder.path(), "explore t.star --seeds 1..8").expect(1);
+    let place = |words| found.out.find(words).unwrap_or_else(|| panic!("no {words:?} in {}", found.out));
+    assert!(place("writes 4 bytes to f") < place("loses power"), "{}", found.out);
 }
 
 #[test]

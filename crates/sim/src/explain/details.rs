@@ -215,7 +215,7 @@ impl Describer {
 fn value_text(value: &[u8]) -> String {
     match str::from_utf8(value) {
         Ok("") => bytes_text(value),
-        Ok(text) if !text.contains(char::is_control) => shorten_to(text, VALUE_MAX),
+        Ok(text) if !text.contains(char::is_control) => shorten_to(&super::wording::unescaped(text), VALUE_MAX),
         _ => {
             let digits = value.iter().take(VALUE_MAX).map(|byte| format!("{byte:02x}"));
             shorten_to(&format!("0x{}", String::from_iter(digits)), VALUE_MAX)

@@ -94,6 +94,30 @@ fn decoded(mut text: &str) -> String {
         plain += &value(&json);
         text = &text[start + values.byte_offset()..];
     }
+    unescaped(&(plain + text))
+}
+
+/// Returns `"clé"` for `"cl\u00e9"`, as Python writes it in JSON. What cannot be seen, or could pass for JSON's own
+/// punctuation, keeps its escape.
+pub(super) fn unescaped(mut text: &str) -> String {
+    let unit = r"\u00e9".len();
+    let mut plain = String::new();
+    while let Some(start) = text.find('\\') {
+        plain += &text[..start];
+        text = &text[start..];
+        // Beyond U+FFFF, a character is a pair of surrogates (RFC 8259, section 7).
+        let letter = [unit, 2 * unit].into_iter().find_map(|length| {
+            let letter: char = serde_json::from_str(&format!("\"{}\"", text.get(..length)?)).ok()?;
+            (!letter.is_ascii() && letter.escape_debug().len() == 1).then_some((letter, length))
+        });
+        let (shown, length) = match letter {
+            Some((letter, length)) => (letter.to_string(), length),
+            None if text.starts_with(r"\\") => (r"\\".into(), 2),
+            None => (r"\".into(), 1),
+        };
+        plain += &shown;
+        text = &text[length..];
+    }
     plain + text
 }
 
@@ -246,6 +270,14 @@ fn python_messages_lose_their_encoding() {
     let sent = r#"sends {"py:Put":{"key":{"py:tuple":[1,2]},"n":null}} and {"py:Ping":{}} to peer 2"#;
     assert_eq!(decoded(sent), "sends Put {key: tuple([1, 2]), n: null} and Ping to peer 2");
     assert_eq!(decoded(r#"{"py:Cut":{"n…"#), r#"{"py:Cut":{"n…"#);
+}
+
+#[test]
+fn only_visible_letters_lose_their_escapes() {
+    assert_eq!(decoded(r#"writes ["cl\u00e9","\ud83d\ude00"]"#), r#"writes ["clé","😀"]"#);
+    for kept in [r"\\u00e9", r"\u202e", r"\u0022", r"\udc80x", r"a\nb", r"\u00e…", r"é\"] {
+        assert_eq!(decoded(kept), kept);
+    }
 }
 
 #[test]

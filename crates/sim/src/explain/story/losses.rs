@@ -62,8 +62,12 @@ impl Story<'_> {
         for (place, loss) in losses.into_iter().enumerate() {
             self.involved.insert(loss.peer);
             let rank = if place == 0 { rank::ESSENTIAL } else { rank::DETAIL };
-            self.add(loss.written.unwrap_or(loss.booted), loss.peer, rank, self.describe_loss(loss));
-            self.power_cut_of(loss).iter().for_each(|crash| self.add_step(crash, rank.max(rank::LEAD)));
+            let power_cut = self.power_cut_of(loss);
+            // A store to a mapped file is found only afterwards, so it is told just before the power cut.
+            let latest = power_cut.map_or(loss.booted, |crash| crash.time.saturating_sub(1));
+            let written = loss.written.filter(|&written| written < loss.booted).unwrap_or(latest);
+            self.add(written, loss.peer, rank, self.describe_loss(loss));
+            power_cut.iter().for_each(|crash| self.add_step(crash, rank.max(rank::LEAD)));
         }
     }
 
