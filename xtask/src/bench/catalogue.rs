@@ -38,6 +38,7 @@ pub const BENCHMARKS: &[Benchmark] = &[
     benchmark("new-crate", Script("new_crate.py"), "building and testing a crate from `rumormill new`"),
     benchmark("simulators", Bench("simulators"), "the simulator, beside turmoil and madsim"),
     benchmark("tokio", Script("tokio_speed.py"), "tokio code, beside turmoil and madsim"),
+    benchmark("shop", Script("shop.py"), "the planted bugs of the example Compose file"),
     benchmark("programs", Script("supervised.py"), "the costs of whole programs in virtual time"),
     benchmark("servers", Script("servers.py"), "searches of whole programs, with and without snapshots"),
     benchmark("images", Script("images.py"), "seeds from an image, beside the same programs installed"),
