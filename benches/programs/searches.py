@@ -28,7 +28,8 @@ def gossip_with(protocol: str, file: Path) -> Path:
 
 
 def main(folder: Path) -> None:
-    measure("cargo", "build", "--release", "--locked", "--package=gossip", cwd=ROOT)
+    # With the binary's package the libraries have the binary's features, and are not compiled again.
+    measure("cargo", "build", "--release", "--locked", "--package=rumormill", "--package=gossip", cwd=ROOT)
     lab, binary = TARGET / "release/gossip-lab", Path(RUMORMILL)
     child = f"lock_step([{json.dumps(str(TARGET / 'release/gossip'))}], name = 'child')"
     searches: dict[str, tuple[Path, Path | str, int]] = {

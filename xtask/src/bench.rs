@@ -71,14 +71,19 @@ fn command(benchmark: &Benchmark) -> Command {
         Program::Search(options) => {
             command = cargo();
             command.args(["bench", "--quiet", "--locked", "--profile=release"]);
-            // With the binary's package the libraries have the binary's features, and are not compiled again.
+            // With the binary's package the libraries have the binary's features, so most are not compiled again.
             command.args(["--package=rumormill", "--package=rumormill-bugs", "--bench=bugs", "--"]).args(options);
         }
-        Program::Bench(name) => {
-            command = cargo();
-            command.args(["bench", "--quiet", "--locked", "--package=rumormill-benches", "--bench", name, "--"]);
-        }
+        Program::Bench(name) => command = cargo_bench(name, "bench"),
+        Program::Released(name) => command = cargo_bench(name, "release"),
     }
+    command
+}
+
+fn cargo_bench(name: &str, profile: &str) -> Command {
+    let mut command = cargo();
+    command.args(["bench", "--quiet", "--locked", "--profile", profile]);
+    command.args(["--package=rumormill-benches", "--bench", name, "--"]);
     command
 }
 
@@ -171,7 +176,9 @@ mod tests {
             match benchmark.program {
                 Program::Script(file) => assert!(root().join("benches/programs").join(file).is_file(), "{file}"),
                 Program::LongScript(file) => assert!(root().join("benches").join(file).is_file(), "{file}"),
-                Program::Bench(name) => assert!(manifest.contains(&format!("[[bench]]\nname = {name:?}")), "{name}"),
+                Program::Bench(name) | Program::Released(name) => {
+                    assert!(manifest.contains(&format!("[[bench]]\nname = {name:?}")), "{name}");
+                }
                 Program::Search(_) => {}
             }
         }

@@ -1,6 +1,6 @@
 //! The benchmarks, in the order of docs/results/figures.md.
 
-use Program::{Bench, LongScript, Script, Search};
+use Program::{Bench, LongScript, Released, Script, Search};
 
 pub struct Benchmark {
     /// The name on the command line.
@@ -20,6 +20,8 @@ pub enum Program {
     Search(&'static [&'static str]),
     /// A target of `benches/Cargo.toml`. It links its peers, so the profile `bench` optimizes both sides alike.
     Bench(&'static str),
+    /// Such a target whose peers are other programs, so our side is compiled as in a release.
+    Released(&'static str),
 }
 
 const fn benchmark(name: &'static str, program: Program, about: &'static str) -> Benchmark {
@@ -47,8 +49,8 @@ pub const BENCHMARKS: &[Benchmark] = &[
     benchmark("mutants", LongScript("mutants/run.py"), "the score of the search on mutants of protocols and servers"),
     benchmark("tactics", LongScript("server-bugs/tactics.py"), "each strike and signal, beside a search without it"),
     benchmark("cluster", Script("cluster.py"), "the overhead of Slurm or SSH; takes ENGINE HOSTS SEEDS"),
-    benchmark("store", Bench("servers"), "the store, beside Redis and etcd"),
-    benchmark("communities", Bench("communities"), "set reconciliation, and signed messages beside pyipv8"),
+    benchmark("store", Released("servers"), "the store, beside Redis and etcd"),
+    benchmark("communities", Released("communities"), "set reconciliation, and signed messages beside pyipv8"),
     benchmark("members", Script("members.py"), "a simulated community of 10,000 members"),
     benchmark("movies", Script("movies.py"), "a query over 25 million ratings"),
     benchmark("ring-files", Script("ring_files.py"), "storing many small files, and a node's memory with large ones"),
