@@ -165,8 +165,6 @@ fn a_longer_search_splits_the_broadcast_of_a_stamp_that_is_not_yet_stored() {
     fs::write(folder.path().join("t.star"), experiment).unwrap();
     let mut command = support::rumormill(folder.path());
     command.args(["explore", "t.star", "--seeds", "1..300", "--steps"]);
-    // These would only cost time.
-    command.env("RUMORMILL_SEARCH_WITHOUT", "crash,crash-points,log-templates,outage,lone-outage");
     let output = support::finish(command.spawn().unwrap()).expect(1).out;
     let story = output.split_once("What happened").unwrap().1.split_once("\n\n").unwrap().0;
     assert!(output.contains("nonlinearizable") && story.matches(" write ").count() >= 2, "{output}");
