@@ -47,7 +47,8 @@ fn an_old_store_to_a_mapped_file_is_durable() {
 #[test]
 fn a_lost_store_to_a_mapped_file_is_told_before_its_power_cut() {
     let folder = folder();
-    write(folder.path(), &format!("[{}]", host_that_stores_to_a_mapped_file()), &cut_at(9));
+    // The kernel looks for stores every 5 s, so only the power cut finds this one.
+    write(folder.path(), &format!("[{}]", host_that_stores_to_a_mapped_file()), &cut_at(2));
     let found = rumormill(folder.path(), "explore t.star --seeds 1..8").expect(1);
     let place = |words| found.out.find(words).unwrap_or_else(|| panic!("no {words:?} in {}", found.out));
     assert!(place("writes 4 bytes to f") < place("loses power"), "{}", found.out);
