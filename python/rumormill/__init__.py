@@ -271,10 +271,8 @@ class Context:
         return sorted(self._peer.disk or ())
 
     def _write(self, key: str, text: str | None, wait: bool) -> None:
-        octets, value = (
-            _quote(key.encode(errors="surrogatepass").decode("latin-1")),
-            "null" if text is None else _quote(text),
-        )
+        octets = _quote(key.encode(errors="surrogatepass").decode("latin-1"))
+        value = "null" if text is None else _quote(text)
         self._effects.append(f'{{"write":[{octets},{value},{"true" if wait else "false"}]}}')
         disk = self._peer.disk = self._peer.disk or {}
         if text is None:
