@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, anyhow};
 use clap::Args;
 use rumormill_fs::token;
 use ureq::http::header::AUTHORIZATION;
@@ -43,6 +43,14 @@ impl TokenArgs {
     }
 }
 
+/// The option of every server that can listen beyond loopback.
+#[derive(Args, Clone, Copy, Debug, Default)]
+pub struct OpenArgs {
+    /// Admit anyone who reaches an address beyond loopback, without a token or an invitation
+    #[arg(long)]
+    pub open: bool,
+}
+
 /// Returns this process's access token.
 #[must_use]
 pub fn current() -> Option<&'static str> {
@@ -76,6 +84,60 @@ pub fn protect(folder: &Path) -> Result<(), Failure> {
             saved.with_context(|| format!("cannot save the token in {}", folder.display())).map_err(Failure::Input)
         }
     }
+}
+
+/// Whether other machines can reach a listener at `address`.
+#[must_use]
+pub fn is_exposed(address: SocketAddr) -> bool {
+    !address.ip().to_canonical().is_loopback()
+}
+
+/// Sets the token of a server that listens at `addresses`: the one that it was given, or the one in its folder.
+///
+/// If there is neither and other machines can reach an address, this makes one, unless the server is `open` on purpose.
+/// A server without a folder prints it.
+pub fn protect_listeners(folder: Option<&Path>, addresses: &[SocketAddr], open: bool) -> Result<(), Failure> {
+    if open {
+        return refuse_token(folder);
+    }
+    if let Some(folder) = folder {
+        protect(folder)?;
+    }
+    let Some(exposed) = addresses.iter().find(|&&address| is_exposed(address)) else { return Ok(()) };
+    if current().is_some() {
+        return Ok(());
+    }
+    let made = generate().map_err(Failure::Run)?;
+    let _ = TOKEN.set(made.clone());
+    let place = match folder {
+        Some(folder) => {
+            protect(folder)?;
+            format!("the new token in {}", folder.join(token::FILE).display())
+        }
+        None => format!("the new token {made}"),
+    };
+    output::note(&format!("other machines can reach {exposed}, so clients must send {place}; --open admits anyone"));
+    Ok(())
+}
+
+/// Fails if a server that is to admit anyone has a token, because either choice could be the wrong one.
+fn refuse_token(folder: Option<&Path>) -> Result<(), Failure> {
+    if current().is_some() {
+        let variable = token::VARIABLE;
+        return Err(Failure::Input(anyhow!(
+            "--open admits anyone, but a token was given by --token, --token-file or {variable}; leave out one of them"
+        )));
+    }
+    if let Some(folder) = folder
+        && token::load(folder).map_err(Failure::input)?.is_some()
+    {
+        let file = folder.join(token::FILE);
+        return Err(Failure::Input(anyhow!(
+            "--open admits anyone, but this server has a token; delete {}, or leave out --open",
+            file.display()
+        )));
+    }
+    Ok(())
 }
 
 /// Saves this process's token in a folder restored from a backup, which has no token. Warns if the process has none.
