@@ -65,7 +65,8 @@ impl Context {
     pub(crate) fn workbench_for(&self, run: &RunFile) -> Result<Workbench, Failure> {
         let files = ["star", "yaml", "yml"].map(|extension| format!("{}.{extension}", run.experiment));
         let is_here = |file: &&String| {
-            !run.experiment.contains('/') && Gallery::empty().find(file).is_ok_and(|it| *it.source == *run.source)
+            !run.experiment.contains('/')
+                && Gallery::empty().find(file).is_ok_and(|it| it.source_without_secrets() == run.source)
         };
         Ok(match files.iter().find(is_here) {
             Some(file) => self.workbench()?.open(file)?,

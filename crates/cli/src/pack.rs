@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use rumormill_experiment::Problem;
-use rumormill_run::{PackedFile, unpack};
+use rumormill_run::{PACKAGES, PackedFile, Packing, unpack};
 use serde_json::json;
 
 use super::search_report::next;
@@ -20,13 +20,11 @@ const READERS: [&str; 5] = ["run", "replay", "logs", "debug", "verify"];
 /// Files outside the project are listed by their folders of this depth.
 const GROUP_DEPTH: usize = 4;
 
-/// The files in these folders of a project are listed as one.
-const PACKAGES: [&str; 2] = ["site-packages", "node_modules"];
-
-/// Write a saved failure with all programs, libraries and files that its hosts read
+/// Write a saved failure with the programs, libraries and files that its hosts read
 #[derive(clap::Parser)]
 #[command(after_help = "\
 The pack replays on a machine that has only Rumormill: run, replay, logs and debug take it in place of the failure.
+It has no credential files and no secrets of variables. It names those, and its receiver supplies them.
 
 Examples:
   rumormill pack failures/redis-seed-3.star
@@ -40,6 +38,9 @@ pub(crate) struct PackArgs {
     /// Also take the files in your home folder that are not the project's, such as a Python from pyenv
     #[arg(long)]
     include_home: bool,
+    /// Also take the credential files that the hosts read, and the secrets of their variables
+    #[arg(long)]
+    include_secrets: bool,
     /// List each file, and write nothing
     #[arg(long, conflicts_with = "output")]
     list: bool,
@@ -59,7 +60,7 @@ fn pack_file(text: &str) -> Result<PathBuf, String> {
 pub(crate) fn unpack_arguments(command: &str, mut arguments: Vec<OsString>) -> Result<Vec<OsString>, Problem> {
     let own = arguments.iter_mut().take_while(|word| READERS.contains(&command) && *word != "--");
     for word in own.filter(|word| is_pack(word.as_ref()) && Path::new(word).is_file()) {
-        *word = unpack(word.as_ref())?.into();
+        *word = unpack(word.as_ref(), ".".as_ref())?.into();
     }
     Ok(arguments)
 }
@@ -82,20 +83,50 @@ fn listing<'a>(files: impl Iterator<Item = &'a PackedFile>) -> Vec<String> {
     groups.iter().map(line).collect()
 }
 
+/// Says which secrets a pack has, and which its receiver must supply.
+fn secret_lines(packing: &Packing, includes_secrets: bool) -> Vec<String> {
+    let mut lines = Vec::new();
+    if !packing.literals.is_empty() {
+        lines.push("It has the secrets that are written in the project's files:".into());
+        lines.extend(packing.literals.iter().map(|literal| format!("{:10}  {literal}", "")));
+    }
+    if packing.secret_variables.is_empty() && packing.credential_files.is_empty() {
+        return lines;
+    }
+    lines.push(if includes_secrets {
+        "It has these secrets of yours:".into()
+    } else {
+        "Its receiver must supply these, in the folder where the replay starts; --include-secrets packs them:".into()
+    });
+    lines.extend(packing.secret_variables.iter().map(|name| format!("{:10}  the variable {name}", "")));
+    lines.extend(packing.credential_files.iter().map(|name| format!("{:10}  the file {}", "", name.display())));
+    lines
+}
+
 impl Run for PackArgs {
     fn run(self, context: &Context) -> CommandResult {
         let star = self.failure.with_extension("star");
         let file = if star.is_file() { &star } else { &self.failure }.to_string_lossy();
         let workbench = context.workbench()?.open(&file)?;
-        let packing = workbench.prepare_pack(&file)?;
-        let mut document = json!({ "files": packing.files, "images": packing.images });
+        let packing = workbench.prepare_pack(&file, self.include_secrets)?;
+        let mut document = json!({
+            "files": packing.files,
+            "images": packing.images,
+            "literals": packing.literals,
+            "secret_variables": packing.secret_variables,
+            "credential_files": packing.credential_files,
+            "includes_secrets": self.include_secrets,
+        });
         if self.list {
             let paths = packing.files.iter().map(|file| file.path.display().to_string());
             let lines = paths.chain(packing.images.iter().map(|name| format!("the image {name}")));
             if self.json.json {
-                output::json(&document)
+                output::json(&document);
             } else {
-                lines.for_each(|line| output::line(&line))
+                lines.for_each(|line| output::line(&line));
+                for line in secret_lines(&packing, self.include_secrets) {
+                    output::note(&line);
+                }
             }
             return Ok(Exit::Success);
         }
@@ -120,7 +151,12 @@ impl Run for PackArgs {
         listing(packing.files.iter()).iter().for_each(|line| output::line(line));
         packing.images.iter().for_each(|name| output::line(&format!("{:10}  the image {name}", "")));
         let replay = if is_identical { "is the very same run" } else { "fails in the same way, with another timing" };
-        output::line(&format!("A replay from the pack alone {replay}."));
+        for line in secret_lines(&packing, self.include_secrets) {
+            output::line(&line);
+        }
+        let is_whole =
+            self.include_secrets || packing.secret_variables.is_empty() && packing.credential_files.is_empty();
+        output::line(&format!("A replay from the pack {} {replay}.", if is_whole { "alone" } else { "with yours" }));
         next::print(&[next::command("Replay it", "replay", &path, "")]);
         Ok(Exit::Success)
     }

@@ -57,9 +57,8 @@ fn add_file(item: &Node, declared: &Variables, variables: &mut Variables, contex
     };
     parsed.map_err(|error| error.in_file(&path))?;
     let file = format!("{}{}", if item.get("format").is_some() { RAW } else { "" }, context.paths.relative(&path));
-    let all = variables.clone();
     for (name, value) in variables.iter_mut().filter(|(name, value)| before.get(*name) != Some(value)) {
-        *value = context.shell.concealer.screen(name, std::mem::take(value), Some(&file), &all);
+        *value = context.shell.concealer.screen(name, std::mem::take(value), Some(&file));
     }
     Ok(())
 }

@@ -84,8 +84,6 @@ pub(crate) struct ServiceHost {
     pub role_check: bool,
     #[serde(skip_serializing_if = "Not::not")]
     pub may_die: bool,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub notes: Vec<String>,
 }
 
 impl ServiceHost {

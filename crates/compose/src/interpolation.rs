@@ -5,7 +5,7 @@ use crate::node::{Node, Value};
 use crate::notes::Notes;
 
 /// Defaults that are nested more deeply are refused.
-const DEPTH_MAX: usize = 32;
+pub(crate) const DEPTH_MAX: usize = 32;
 /// A file whose substitutions add up to more is refused. Each line of an env file can double a value.
 const SUBSTITUTED_BYTES_MAX: usize = 16 << 20;
 
@@ -53,13 +53,10 @@ impl<'a> Interpolation<'a> {
         }
         let mut expanded = String::new();
         while let Some((before, after)) = rest.split_once('$') {
-            let (value, tail) = if let Some(inner) = after.strip_prefix('{') {
-                let end = closing_brace(inner).ok_or_else(|| self.invalid(inner))?;
-                (self.evaluate(&inner[..end], lookup, depth)?, &inner[end + 1..])
-            } else if let Some((name, tail)) = split_name(after) {
-                (self.evaluate(name, lookup, depth)?, tail)
-            } else {
-                ("$".to_owned(), after.strip_prefix('$').unwrap_or(after))
+            let (value, tail) = match (split_variable(after), after.strip_prefix('{')) {
+                (Some((expression, tail)), _) => (self.evaluate(expression, lookup, depth)?, tail),
+                (None, Some(unclosed)) => return Err(self.invalid(unclosed)),
+                (None, None) => ("$".to_owned(), after.strip_prefix('$').unwrap_or(after)),
             };
             self.substituted_bytes += value.len();
             if self.substituted_bytes > SUBSTITUTED_BYTES_MAX {
@@ -108,7 +105,14 @@ impl<'a> Interpolation<'a> {
     }
 }
 
-fn split_name(text: &str) -> Option<(&str, &str)> {
+/// Splits what follows a dollar sign into a variable's expression, without braces, and the rest.
+pub(crate) fn split_variable(text: &str) -> Option<(&str, &str)> {
+    let Some(inner) = text.strip_prefix('{') else { return split_name(text) };
+    let end = closing_brace(inner)?;
+    Some((&inner[..end], &inner[end + 1..]))
+}
+
+pub(crate) fn split_name(text: &str) -> Option<(&str, &str)> {
     let end = text.find(|next: char| !next.is_ascii_alphanumeric() && next != '_').unwrap_or(text.len());
     let is_name = end > 0 && !text.starts_with(|first: char| first.is_ascii_digit());
     is_name.then(|| text.split_at(end))

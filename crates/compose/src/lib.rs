@@ -36,24 +36,15 @@ mod yaml;
 
 use std::path::Path;
 
-use secrets::Concealer;
-
 pub use error::Error;
 pub use options::{Options, Setting};
-pub use secrets::fill as fill_secrets;
-
-/// The services of a Compose file.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Project {
-    /// An object for each active service or replica, in the file's order. There are 1 to 256, and the first has all notes.
-    pub hosts: Vec<serde_json::Value>,
-}
+pub use secrets::{Literals, Secret, Secrets, Sources, fill as fill_secrets};
 
 /// The services of a Compose file, and its settings for Rumormill.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Stack {
-    /// See [`Project::hosts`].
+    /// An object for each active service or replica, in the file's order. There are 1 to 256, and the first has all notes.
     pub hosts: Vec<serde_json::Value>,
     /// What the top-level `x-rumormill` has besides [`Options::KEYS`].
     pub settings: Vec<Setting>,
@@ -64,37 +55,15 @@ pub struct Stack {
 /// Reads the Compose file `file`, with its override file, `.env` and env files.
 ///
 /// Paths in the result are relative to `folder`, unless the file gives absolute ones. `variables` is the environment, which
-/// wins over `.env`.
+/// wins over `.env`. The hosts have references in place of secrets, and [`fill_secrets`] puts in their values.
 ///
 /// # Errors
-/// When a file is unreadable or invalid, or asks for what is not supported.
-pub fn read(file: &Path, folder: &Path, variables: &dyn Fn(&str) -> Option<String>) -> Result<Project, Error> {
-    let stack = project::read(file, folder, variables, &Options::default(), Concealer::new(false));
-    Ok(Project { hosts: stack.map_err(|error| error.in_file(file))?.hosts })
-}
-
-/// Like [`read`], but the hosts have only the names of secrets, and of variables that look like credentials.
-/// [`fill_secrets`] puts in their values.
-///
-/// # Errors
-/// As for [`read`].
-pub fn read_without_secrets(
-    file: &Path,
-    folder: &Path,
-    variables: &dyn Fn(&str) -> Option<String>,
-) -> Result<Project, Error> {
-    Ok(Project { hosts: read_stack(file, folder, variables, &Options::default())?.hosts })
-}
-
-/// Like [`read_without_secrets`], with the options of a command line.
-///
-/// # Errors
-/// As for [`read`], and when an option names no service of the file.
-pub fn read_stack(
+/// When a file is unreadable or invalid, or asks for what is not supported, or an option names no service of the file.
+pub fn read(
     file: &Path,
     folder: &Path,
     variables: &dyn Fn(&str) -> Option<String>,
     options: &Options,
 ) -> Result<Stack, Error> {
-    project::read(file, folder, variables, options, Concealer::new(true)).map_err(|error| error.in_file(file))
+    project::read(file, folder, variables, options).map_err(|error| error.in_file(file))
 }

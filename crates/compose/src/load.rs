@@ -10,6 +10,7 @@ use crate::merge::{self, Level};
 use crate::node::{Node, Source, Value};
 use crate::notes::Notes;
 use crate::paths::Paths;
+use crate::secrets::{Literals, is_passed_on};
 use crate::variables::{DOT_ENV, Defaults, Shell};
 use crate::yaml::{self, Budget};
 use crate::{files, indentation, keys, options};
@@ -39,14 +40,22 @@ impl<'a> Loader<'a> {
     }
 
     /// Returns the YAML documents of files whose relative paths start at `folder`.
-    pub(crate) fn parse(&mut self, files: &[PathBuf], folder: &Path, defaults: &Rc<Defaults>) -> Result<Vec<Node>> {
+    pub(crate) fn parse(
+        &mut self,
+        files: &[PathBuf],
+        folder: &Path,
+        defaults: &Rc<Defaults>,
+        shell: &Shell,
+    ) -> Result<Vec<Node>> {
         let mut documents = Vec::new();
         for path in files {
             self.files_read += 1;
             let name = self.paths.short_name(path);
             let source = Source { path: path.clone(), name, folder: folder.into(), defaults: Rc::clone(defaults) };
-            let text = indentation::repair(files::read(path)?);
-            documents.extend(yaml::parse(&text, Rc::new(source), &mut self.budget).map_err(|it| it.in_file(path))?);
+            let mut parsed = parse_file(source, &mut self.budget)?;
+            let file = self.paths.relative(&self.paths.absolute(path));
+            shell.concealer.add_literals(Literals::of_compose(&mut parsed, &file));
+            documents.extend(parsed);
         }
         Ok(documents)
     }
@@ -129,7 +138,7 @@ impl<'a> Loader<'a> {
             env_files.extend(Some(folder.join(DOT_ENV)).filter(|path| path.is_file()));
         }
         let defaults = shell.defaults(Some(&item.source.defaults), &env_files, self.paths, self.notes)?;
-        let documents = self.parse(&files, &folder, &defaults)?;
+        let documents = self.parse(&files, &folder, &defaults, shell)?;
         self.combine(documents, shell)
     }
 
@@ -178,7 +187,7 @@ impl<'a> Loader<'a> {
         }
         let mut root = None;
         let folder = path.parent().unwrap_or(&path);
-        for mut document in self.parse(std::slice::from_ref(&path), folder, &file.source.defaults)? {
+        for mut document in self.parse(std::slice::from_ref(&path), folder, &file.source.defaults, shell)? {
             self.substitute(&mut document, shell)?;
             // The tags of a service have yet to act on the one that it extends.
             root = Some(match root {
@@ -193,15 +202,16 @@ impl<'a> Loader<'a> {
     }
 }
 
-/// Whether the hosts get the value at these keys as it is. Only then can a secret's reference stand for a part of it.
-fn is_passed_on(path: &[String]) -> bool {
-    const KEYS: &str = "command content entrypoint environment hostname image post_start user working_dir";
-    match path {
-        [top, ..] if top == options::EXTENSION => true,
-        [_, _, key, inner, ..] if key == "healthcheck" => inner == "test",
-        [_, _, key, ..] => KEYS.split(' ').any(|known| known == key),
-        _ => false,
-    }
+fn parse_file(source: Source, budget: &mut Budget) -> Result<Vec<Node>> {
+    let path = source.path.clone();
+    let text = indentation::repair(files::read(&path)?);
+    yaml::parse(&text, Rc::new(source), budget).map_err(|error| error.in_file(&path))
+}
+
+/// Returns the secrets that are written in one Compose file. An unreadable file has none.
+pub(crate) fn literals_of(path: &Path) -> Literals {
+    let source = Source { path: path.into(), name: String::new(), folder: PathBuf::new(), defaults: Rc::default() };
+    Literals::of_compose(&mut parse_file(source, &mut Budget::default()).unwrap_or_default(), "")
 }
 
 fn append(root: Option<Node>, document: Node) -> Result<Node> {

@@ -201,7 +201,7 @@ fn grant(item: &Node, section: &str, context: &Context) -> Result<Mount> {
         context.notes.refuse(definition.require("external")?, what, "give its contents as a file");
         return Ok(Mount::default());
     }
-    let is_secret = section == "secrets" && context.shell.concealer.is_active();
+    let is_secret = section == "secrets";
     let content = match ["file", "content", "environment"].map(|key| definition.get(key)) {
         [Some(file), None, None] => existing_source(file, context)?,
         [None, Some(content), None] => Content::Text(content.text()?.to_owned()),

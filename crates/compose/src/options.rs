@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::error::{Error, Result, suggest};
 use crate::host::Test;
 use crate::node::Node;
+use crate::secrets::Concealer;
 use crate::words;
 
 /// The key of our own settings, at the top of a file and in a service.
@@ -136,11 +137,15 @@ impl Selection {
         self.role_of(service) == Some(&Role::LeftOut)
     }
 
-    pub(crate) fn test_of(&self, service: &str) -> Option<Test> {
+    pub(crate) fn has_test(&self, service: &str) -> bool {
+        self.role_of(service).is_some_and(|role| *role != Role::LeftOut)
+    }
+
+    pub(crate) fn test_of(&self, service: &str, concealer: &Concealer) -> Option<Test> {
         match self.role_of(service)? {
             Role::LeftOut => None,
             Role::Tests => Some(Test::Own(true)),
-            Role::RunsCommand(command) => Some(Test::Command(words::of_script(command))),
+            Role::RunsCommand(command) => Some(Test::Command(words::of_script(command, &concealer.reveal(command)))),
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::notes::Notes;
 use crate::obstacles::Obstacles;
 use crate::options::{self, EXTENSION, Options, Selection};
 use crate::paths::Paths;
-use crate::secrets::Concealer;
+use crate::secrets::is_passed_on;
 use crate::service::Service;
 use crate::variables::{PROJECT_NAME, Shell};
 use crate::{Stack, dependencies, discovery, networks};
@@ -46,21 +46,18 @@ impl Context<'_> {
     }
 }
 
-pub(crate) fn read(
-    file: &Path,
-    folder: &Path,
-    environment: Lookup,
-    options: &Options,
-    concealer: Concealer,
-) -> Result<Stack> {
+pub(crate) fn read(file: &Path, folder: &Path, environment: Lookup, options: &Options) -> Result<Stack> {
     let paths = Paths::new(file, folder, environment("HOME"))?;
     let notes = Notes::default();
-    let mut shell = Shell::new(environment, concealer);
+    let mut shell = Shell::new(environment);
+    let mut options = options.clone();
+    shell.concealer.conceal_options(&mut options.test_commands);
+    let options = &options;
     let defaults = shell.defaults(None, &discovery::env_files(options, &paths, environment), &paths, &notes)?;
 
     let (overrides, override_note) = discovery::overrides(file, options, &|name| shell.plain_value(&defaults, name));
     let mut loader = Loader::new(&paths, &notes);
-    let documents = loader.parse(&[vec![file.into()], overrides].concat(), &paths.project, &defaults)?;
+    let documents = loader.parse(&[vec![file.into()], overrides].concat(), &paths.project, &defaults, &shell)?;
     let name = project_name(&documents, &paths, &|name| shell.plain_value(&defaults, name), &notes)?;
     shell.project_name = Some(name.clone());
     let root = loader.combine(documents, &shell)?;
@@ -69,19 +66,22 @@ pub(crate) fn read(
     let selection = &Selection::new(&root, options)?;
     let context = Context { root: &root, name: &name, shell: &shell, selection, paths: &paths, notes: &notes };
     let profiles = chosen_profiles(&root, options, &|name| shell.plain_value(&defaults, name))?;
-    let mut hosts = hosts(&active_services(&profiles, &context)?, &context)?;
+    let hosts = hosts(&active_services(&profiles, &context)?, &context)?;
+    let mut hosts = Vec::from_iter(hosts.iter().map(|host| serde_json::json!(host)));
+    let mut settings = options::settings(&root)?;
+    let requests = settings.iter_mut().filter(|setting| is_passed_on(&[EXTENSION.into(), setting.name.clone()]));
+    shell.concealer.replace_copies(&mut hosts, requests.map(|setting| &mut setting.value).collect());
     let Some(first) = hosts.first_mut() else {
         let advice = "add one, or name a profile with --profile or COMPOSE_PROFILES";
         return Err(root.require("services")?.error("no service would start", advice));
     };
-    first.notes = notes.texts();
-    first.notes.extend(override_note);
-    first.notes.extend(shell.concealer.note());
-    Ok(Stack {
-        hosts: hosts.iter().map(|host| serde_json::json!(host)).collect(),
-        settings: options::settings(&root)?,
-        variables: shell.used(),
-    })
+    let mut warnings = notes.texts();
+    warnings.extend(override_note);
+    warnings.extend(shell.concealer.note());
+    if !warnings.is_empty() {
+        first["notes"] = warnings.into();
+    }
+    Ok(Stack { hosts, settings, variables: shell.used() })
 }
 
 /// The variable, the last key `name` or the folder.
@@ -117,7 +117,7 @@ fn chosen_profiles(root: &Node, options: &Options, lookup: Lookup) -> Result<Vec
 /// As with `docker compose run`, a service that is named as a test starts in any profile, and so do those that it needs.
 fn active_services<'a>(chosen: &[String], context: &Context<'a>) -> Result<Vec<&'a Node>> {
     let all = context.root.require("services")?.entries()?;
-    let mut pending = Vec::from_iter(all.iter().filter(|node| context.selection.test_of(&node.key).is_some()));
+    let mut pending = Vec::from_iter(all.iter().filter(|node| context.selection.has_test(&node.key)));
     let mut needed = BTreeSet::new();
     while let Some(node) = pending.pop() {
         if needed.insert(&node.key) {

@@ -50,7 +50,7 @@ impl<'a> Service<'a> {
             ready: node.get("healthcheck").map(|check| lifecycle::health_check(check, notes)).transpose()?,
             mounts: mounts::read(node, context)?,
             is_server: ["ports", "expose"].iter().any(|key| !node.items_at(key).is_empty()),
-            test: context.selection.test_of(&node.key),
+            test: context.selection.test_of(&node.key, &context.shell.concealer),
             from_compose: true,
             ..ServiceHost::default()
         };

@@ -45,8 +45,8 @@ pub(crate) struct Shell<'a> {
 }
 
 impl<'a> Shell<'a> {
-    pub(crate) fn new(lookup: Lookup<'a>, concealer: Concealer) -> Self {
-        Self { lookup, concealer, project_name: None, used: RefCell::default() }
+    pub(crate) fn new(lookup: Lookup<'a>) -> Self {
+        Self { lookup, concealer: Concealer::default(), project_name: None, used: RefCell::default() }
     }
 
     /// Reads env files, of which later ones win.
@@ -65,6 +65,9 @@ impl<'a> Shell<'a> {
             env_file::parse(&text, &name, &known, &mut values, notes).map_err(|error| error.in_file(path))?;
         }
         let files = Vec::from_iter(env_files.iter().map(|path| paths.relative(path))).join(BETWEEN_FILES);
+        for (name, value) in &values {
+            self.concealer.learn(name, value, Some(&files));
+        }
         Ok(Rc::new(Defaults { outer: outer.cloned(), files, values }))
     }
 
@@ -72,6 +75,7 @@ impl<'a> Shell<'a> {
     fn find<'d>(&self, defaults: &'d Defaults, name: &str) -> Option<(String, Option<&'d Defaults>)> {
         if let Some(value) = (self.lookup)(name) {
             self.used.borrow_mut().insert(name.into());
+            self.concealer.learn(name, &value, None);
             return Some((value, None));
         }
         let owner = defaults.with(name)?;
@@ -84,8 +88,7 @@ impl<'a> Shell<'a> {
             return self.project_name.clone();
         }
         let (value, owner) = self.find(defaults, name)?;
-        let others = &owner.unwrap_or(defaults).values;
-        Some(self.concealer.screen(name, value, owner.map(|owner| &*owner.files), others))
+        Some(self.concealer.screen(name, value, owner.map(|owner| &*owner.files)))
     }
 
     /// Returns a value in any case.
@@ -97,13 +100,15 @@ impl<'a> Shell<'a> {
     /// Returns a reference in any case.
     pub(crate) fn secret(&self, defaults: &Defaults, name: &str) -> Option<String> {
         let (value, owner) = self.find(defaults, name)?;
-        Some(self.concealer.hide(name, value, owner.map(|owner| &*owner.files)))
+        Some(self.concealer.hide(name, &value, owner.map(|owner| &*owner.files)))
     }
 
     /// Returns the variables that a command must set to read the files in the same way, apart from credentials.
     pub(crate) fn used(&self) -> Vec<String> {
-        let is_plain =
-            |name: &&String| !OF_LOGIN.contains(&name.as_str()) && !self.concealer.conceals(name, self.lookup);
+        let is_plain = |name: &&String| {
+            !OF_LOGIN.contains(&name.as_str())
+                && !self.concealer.conceals(name, &(self.lookup)(name).unwrap_or_default())
+        };
         self.used.borrow().iter().filter(is_plain).cloned().collect()
     }
 }

@@ -6,15 +6,17 @@
 use crate::error::Result;
 use crate::node::{Node, Value};
 use crate::notes::Notes;
+use crate::secrets::OPENING;
 
 /// Commands of the shell that an image need not have as programs.
 const BUILT_INS: [&str; 14] =
     [".", ":", "cd", "command", "echo", "eval", "exec", "exit", "false", "kill", "printf", "source", "test", "true"];
 
 /// The command that runs a line of shell. It has no shell unless it needs one, since some images have none.
-pub(crate) fn of_script(script: &str) -> Vec<String> {
+/// `revealed` is the line with the values of its secrets.
+pub(crate) fn of_script(script: &str, revealed: &str) -> Vec<String> {
     let words = Vec::from_iter(script.split_whitespace().map(str::to_owned));
-    let is_plain = script.chars().all(|next| next.is_alphanumeric() || " _-./:,@+=%".contains(next));
+    let is_plain = revealed.chars().all(|next| next.is_alphanumeric() || " _-./:,@+=%".contains(next));
     let is_program = words.first().is_some_and(|first| !first.contains('=') && !BUILT_INS.contains(&first.as_str()));
     if is_plain && is_program { words } else { ["/bin/sh", "-c", script].map(str::to_owned).into() }
 }
@@ -47,6 +49,11 @@ fn split(text: &str) -> Option<(Vec<String>, Option<char>)> {
                 words.extend(word.filter(|word| !is_descriptor(word)));
                 return Some((words, Some(next)));
             }
+            // The path in a secret's reference can have any character.
+            (_, '{') if let Some((reference, rest)) = after_brace_of_reference(characters.as_str()) => {
+                word.get_or_insert_default().extend(["{", reference]);
+                characters = rest.chars();
+            }
             (None, '"' | '\'') => {
                 closer = Some(next);
                 word.get_or_insert_default();
@@ -65,6 +72,11 @@ fn split(text: &str) -> Option<(Vec<String>, Option<char>)> {
     }
     words.extend(word);
     closer.is_none().then_some((words, None))
+}
+
+/// Splits what follows an opening brace after the closing one, if the two enclose a reference.
+fn after_brace_of_reference(text: &str) -> Option<(&str, &str)> {
+    if text.starts_with(&OPENING[1..]) { Some(text.split_at(text.find('}')? + 1)) } else { None }
 }
 
 fn unescape(escaped: char) -> char {

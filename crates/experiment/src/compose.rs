@@ -28,24 +28,12 @@ pub(crate) fn is_file_name(name: &str) -> bool {
 }
 
 fn read(file: &Path, folder: &Path, options: &Options) -> Result<Stack, Problem> {
-    let stack = rumormill_compose::read_stack(file, folder, &|name| std::env::var(name).ok(), options);
+    let stack = rumormill_compose::read(file, folder, &|name| std::env::var(name).ok(), options);
     stack.map_err(|it| Problem { line: it.line, ..Problem::new(it.what).next(it.advice).in_file(it.file) })
 }
 
 fn folder_of(file: &Path) -> std::path::PathBuf {
     resolved(&file.join(".."))
-}
-
-impl Program {
-    /// Returns its arguments with the values of the secrets that the services of a Compose file name.
-    ///
-    /// # Errors
-    /// When such a value cannot be found.
-    pub fn arguments_with_secrets(&self) -> Result<serde_json::Value, String> {
-        let mut arguments = self.arguments.clone().into();
-        rumormill_compose::fill_secrets(&mut arguments, &self.folder, &|name| std::env::var(name).ok())?;
-        Ok(arguments)
-    }
 }
 
 impl Experiment {

@@ -233,7 +233,7 @@ pub(crate) fn files(folder: &Path) -> Vec<PathBuf> {
     files
 }
 
-fn read_file(path: &Path) -> Entry {
+pub(crate) fn read_file(path: &Path) -> Entry {
     let name = stem(path);
     if path.extension().is_some_and(|end| end == "py") {
         return Entry { name, experiment: launched::experiment(path) };

@@ -24,6 +24,7 @@ mod placeholders;
 mod problem;
 mod program;
 mod resolve;
+mod secrets;
 mod units;
 mod unknown;
 mod write;
@@ -42,7 +43,7 @@ pub use parameter::{COUNT_MAX, Kind, Parameter};
 pub use problem::{Problem, Problems, did_you_mean};
 pub use program::{Program, ProgramKind, literal};
 pub use resolve::{Notes, Setup, Stop, Values};
-pub use rumormill_compose::{Options as ComposeOptions, Setting as ComposeSetting};
+pub use rumormill_compose::{Options as ComposeOptions, Secret, Secrets, Setting as ComposeSetting};
 pub use write::Written;
 
 /// The wildcard for every property of the protocol: the value of `all_properties()` in an experiment file.

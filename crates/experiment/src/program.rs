@@ -82,9 +82,14 @@ impl Program {
 
 impl Experiment {
     /// Returns the experiment's external program. Only a file on disk may declare one, so this returns `None` if the
-    /// source came from a recorded run or a request.
+    /// source came from a recorded run or a request. Its hosts have references in place of secrets.
     #[must_use]
     pub fn program(&self) -> Option<Program> {
+        Some(self.program_with_literals()?.0)
+    }
+
+    /// Returns the program as its file declares it, with the secrets that are written there.
+    pub(crate) fn declared_program(&self) -> Option<Program> {
         let file = self.path.as_ref()?;
         let program = Program::named_by(&self.source)?;
         Some(Program { folder: resolved(&resolved(file).parent()?.join(&program.folder)), ..program })
@@ -117,11 +122,7 @@ impl Written {
             ProgramKind::Servers => format!("servers({arguments}"),
             ProgramKind::Maelstrom => format!("maelstrom([{words}], {arguments}"),
         };
-        let folder = resolved(folder);
-        let shared =
-            folder.components().zip(program.folder.components()).take_while(|(one, other)| one == other).count();
-        let up = folder.components().skip(shared).map(|_| Component::ParentDir);
-        let relative: PathBuf = up.chain(program.folder.components().skip(shared)).collect();
+        let relative = path_from(&resolved(folder), &program.folder);
         let timeout = program.timeout.map(|timeout| format!(", timeout = {}", span(timeout))).unwrap_or_default();
         let (name, folder) = (quote(&program.name), quote(&relative.to_string_lossy()));
         let [old, new] = [name.clone(), format!("{call}, folder = {folder}, name = {name}{timeout})")]
@@ -144,6 +145,13 @@ pub fn literal(value: &Value) -> String {
             format!("{{{}}}", entries.collect::<Vec<_>>().join(", "))
         }
     }
+}
+
+/// Returns the relative path from a folder to a file. Both are absolute.
+pub(crate) fn path_from(folder: &Path, file: &Path) -> PathBuf {
+    let shared = folder.components().zip(file.components()).take_while(|(one, other)| one == other).count();
+    let up = folder.components().skip(shared).map(|_| Component::ParentDir);
+    up.chain(file.components().skip(shared)).collect()
 }
 
 /// Returns the absolute path without symlinks and `..`, even if it does not exist yet.

@@ -2,7 +2,7 @@
 //!
 //! The capture has TCP, UDP and ICMP's "port unreachable", over IPv4 and IPv6. Virtual times count from 1970, and a
 //! multicast appears once for each receiver. A segment has up to 16 KiB, as with segmentation offload. Sequence
-//! numbers, windows and checksums are derived from the simulated connection.
+//! numbers, windows and checksums are derived from the simulated connection. Stars overwrite secrets.
 
 use std::io::{self, BufWriter, Write};
 use std::net::IpAddr;
@@ -18,9 +18,9 @@ use pcap_file::pcapng::{Block, PcapNgWriteError, PcapNgWriter};
 use rumormill_core::Instant;
 use rumormill_core::trace::{Event, Kind, LABEL};
 use rumormill_experiment::Problem;
-use rumormill_programs::address_of;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 use rumormill_programs::supervised::decode_packet;
+use rumormill_programs::{Packet, address_of};
 use rumormill_trace::RunFile;
 
 use crate::rewind::Rewind;
@@ -64,27 +64,41 @@ impl Capture {
     /// # Errors
     /// When `out` cannot be written, or the programs cannot be started again.
     pub fn write(mut self, out: &mut dyn Write) -> io::Result<Vec<String>> {
-        let mut file = PcapNgWriter::new(BufWriter::new(out)).map_err(io_error)?;
-        let options = vec![InterfaceDescriptionOption::IfTsResol(InterfaceTsResolution::NANO)];
-        let interface = InterfaceDescriptionBlock { linktype: DataLink::RAW, snaplen: 0, options };
-        let mut written = file.write_pcapng_block(interface);
-        let mut packets = 0;
+        let (mut labels, mut times, mut packets) = (Vec::new(), Vec::new(), Vec::new());
         let captured = self.run.capture(self.end, &mut |event| {
-            let block = match event.kind {
-                Kind::Note if event.name == LABEL => Some(name_block(event)),
-                Kind::Sent => packet_block(event).inspect(|_| packets += 1),
-                _ => None,
-            };
-            if let Some(block) = block.filter(|_| written.is_ok()) {
-                written = file.write_block(&block);
+            if event.kind == Kind::Note && event.name == LABEL {
+                labels.push(event.clone());
+            } else if event.kind == Kind::Sent
+                && let (Some(packet), Some(receiver)) = (decode_packet(&event.body), event.other)
+            {
+                times.push(event.time);
+                packets.push(([event.id.peerid(), receiver.0 as u32], packet));
             }
         });
         captured.map_err(io::Error::other)?;
-        written.map_err(io_error)?;
+        Packet::overwrite_secrets(&mut packets);
+
+        let mut file = PcapNgWriter::new(BufWriter::new(out)).map_err(io_error)?;
+        let options = vec![InterfaceDescriptionOption::IfTsResol(InterfaceTsResolution::NANO)];
+        let interface = InterfaceDescriptionBlock { linktype: DataLink::RAW, snaplen: 0, options };
+        file.write_pcapng_block(interface).map_err(io_error)?;
+        for label in &labels {
+            file.write_block(&name_block(label)).map_err(io_error)?;
+        }
+        let mut written = 0;
+        for (time, ([from, to], packet)) in times.into_iter().zip(packets) {
+            let Some(data) = packet.to_ip(from, to) else { continue };
+            file.write_block(&packet_block(time, data)).map_err(io_error)?;
+            written += 1;
+        }
         file.into_inner().flush()?;
-        let note =
-            || format!("the capture has {packets} of the run's {} messages: only IP packets are kept", self.sent);
-        Ok((packets < self.sent).then(note).into_iter().collect())
+        if written < self.sent {
+            return Ok(vec![format!(
+                "the capture has {written} of the run's {} messages: only IP packets are kept",
+                self.sent
+            )]);
+        }
+        Ok(Vec::new())
     }
 }
 
@@ -100,19 +114,18 @@ fn name_block(label: &Event) -> Block<'_> {
     Block::NameResolution(NameResolutionBlock { records: records.into(), options: Vec::new() })
 }
 
-fn packet_block(sent: &Event) -> Option<Block<'static>> {
-    let data = decode_packet(&sent.body)?.to_ip(sent.id.peerid(), sent.other?.0 as u32)?;
-    Some(Block::EnhancedPacket(EnhancedPacketBlock {
-        timestamp: sent.time.since(Instant::ZERO),
+fn packet_block(sent_at: Instant, data: Vec<u8>) -> Block<'static> {
+    Block::EnhancedPacket(EnhancedPacketBlock {
+        timestamp: sent_at.since(Instant::ZERO),
         original_len: data.len() as u32,
         data: data.into(),
         ..EnhancedPacketBlock::default()
-    }))
+    })
 }
 
 /// No host runs on this platform.
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-const fn decode_packet(_: &[u8]) -> Option<rumormill_programs::Packet> {
+const fn decode_packet(_: &[u8]) -> Option<Packet> {
     None
 }
 

@@ -69,7 +69,7 @@ pub use order::{Order, Resolved, Speed};
 pub use recheck::Rechecked;
 pub use registry::{Checked, PeerProcessError, PropertyLine, Protocols, Registry, Runnable, SimulateError, Simulated};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use registry::{packed::unpack, packing::PackedFile, packing::Packing};
+pub use registry::{packed::unpack, packing::PACKAGES, packing::PackedFile, packing::Packing};
 pub use reorder::{REORDER_WINDOW, ReorderBuffer};
 pub use replay::Replayed;
 pub use replay::settings_of;

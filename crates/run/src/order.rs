@@ -259,7 +259,7 @@ impl Resolved {
             plan: setup.plan.clone(),
             time_limit_s: Some(setup.stop.time_limit.as_secs_f64()),
             stop: if setup.stop.targets_met { "targets-met" } else { "time-limit" }.into(),
-            source: experiment.source.to_string(),
+            source: experiment.source_without_secrets(),
             parent: order.branch.as_ref().map(|branch| branch.parent.clone()),
             by_hand: order.branch.as_ref().map_or(0, |branch| branch.by_hand),
             ..RunFile::default()

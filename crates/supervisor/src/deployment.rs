@@ -133,7 +133,7 @@ impl Deployment {
         open: OpenImage<'_>,
     ) -> Result<Arc<Self>, String> {
         let mut servers = Servers::read(arguments)?;
-        container::create_all(&mut servers.hosts, folder, open)?;
+        container::create_all(&mut servers.hosts, folder, &installation.root, open)?;
         servers.settle_readiness()?;
         let own_tests = OwnTests::of(&servers)?;
         let Servers { mut hosts, workload, power_cuts, disk_errors, write_errors, damaged_files, mutant, .. } = servers;
@@ -222,12 +222,20 @@ impl Deployment {
         self.installation = installation;
     }
 
-    /// Returns the paths, from the experiment's folder, of what is copied or mounted into hosts.
+    /// Adds the sources of copies and mounts to the [record of used files](Installation::recording), after a run.
+    /// Returns the path of each from the experiment's folder, with its path in a host.
     #[must_use]
-    pub fn copied_paths(&self) -> Vec<String> {
-        let copied = self.declared.iter().flat_map(|host| host.copies.hashes.keys());
-        let containers = self.declared.iter().filter_map(|host| host.container.as_ref());
-        copied.chain(containers.flat_map(|container| container.hashes.keys())).cloned().collect()
+    pub fn record_sources(&self) -> Vec<(String, PathBuf)> {
+        let mut sources = Vec::new();
+        for host in &self.declared {
+            for path in host.copies.hashes.keys() {
+                sources.push((path.clone(), self.installation.use_copy(path)));
+            }
+            for path in host.container.iter().flat_map(|container| container.hashes.keys()) {
+                sources.push((path.clone(), self.installation.use_mount(path)));
+            }
+        }
+        sources
     }
 
     /// Whether their workload allows stale reads until the final ones.

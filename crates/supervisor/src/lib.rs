@@ -37,6 +37,7 @@ pub use {
     deployment::installation::Installation,
     deployment::nodes::{NodeCluster, NodeTest},
     deployment::places::PROJECT,
+    deployment::root::Use,
     deployment::waits::{await_last_entry, await_ready},
     machine::harness::Request,
     peer::events::{Message, RoleTimer, Timer},

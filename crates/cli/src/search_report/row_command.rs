@@ -1,6 +1,7 @@
 //! The command that replays a row of the table: the user's own `explore`, turned into a `run`.
 
 use clap::Args;
+use rumormill_core::secrets::mask;
 use rumormill_experiment::Gallery;
 use rumormill_run::{Row, Table};
 
@@ -53,6 +54,6 @@ fn as_run(words: impl Iterator<Item = String>) -> Option<String> {
     // Only `explore` makes mutants. With one seed and one fault, it too runs just that row.
     let is_mutant = kept.iter().any(|word| word.split('=').next() == Some("--mutant"));
     *kept.iter_mut().find(|word| *word == "explore")? = if is_mutant { "explore" } else { "run" }.into();
-    let quoted = |word: &String| if word.is_empty() { "''".into() } else { shell_word(word) };
+    let quoted = |word: &String| if word.is_empty() { "''".into() } else { shell_word(&mask(word)) };
     Some(Vec::from_iter(kept.iter().map(quoted)).join(" "))
 }

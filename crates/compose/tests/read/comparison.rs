@@ -41,16 +41,14 @@ fn docker_compose() -> PathBuf {
 /// Reads a file without the services that cannot run here.
 fn read(file: &Path, folder: &Path, mut options: Options) -> Result<Vec<Value>, String> {
     let variable = |name: &str| if name == "PWD" { Some(folder.display().to_string()) } else { variable(name) };
-    let mut stack = rumormill_compose::read_stack(file, folder, &variable, &options);
+    let mut stack = rumormill_compose::read(file, folder, &variable, &options);
     if let Err(error) = &stack
         && let Some((_, names)) = error.advice.split_once("--without ")
     {
         options.without = names.split(',').map(String::from).collect();
-        stack = rumormill_compose::read_stack(file, folder, &variable, &options);
+        stack = rumormill_compose::read(file, folder, &variable, &options);
     }
-    let mut arguments = json!({ "hosts": stack.map_err(|error| error.to_string())?.hosts });
-    rumormill_compose::fill_secrets(&mut arguments, folder, &variable)?;
-    Ok(arguments["hosts"].as_array().unwrap().clone())
+    crate::filled(stack.map_err(|error| error.to_string())?.hosts, folder, &variable)
 }
 
 /// Leaves out what the flat file cannot keep: notes, orders that mean nothing, and how paths are spelt.

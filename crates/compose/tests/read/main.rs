@@ -4,10 +4,14 @@
 mod comparison;
 mod merging;
 mod refusals;
+mod secrets;
 mod services;
 mod syntax;
 
-use rumormill_compose::{Error, Options, Stack};
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use rumormill_compose::{Error, Literals, Options, Sources, Stack};
 use serde_json::Value;
 
 fn folder_with(files: &[(&str, &str)]) -> tempfile::TempDir {
@@ -29,14 +33,36 @@ fn variable(name: &str) -> Option<String> {
 /// Writes the files and reads the first.
 fn read(files: &[(&str, &str)]) -> Result<Vec<Value>, Error> {
     let folder = folder_with(files);
-    rumormill_compose::read(&folder.path().join(files[0].0), folder.path(), &variable).map(|project| project.hosts)
+    let stack =
+        rumormill_compose::read(&folder.path().join(files[0].0), folder.path(), &variable, &Options::default())?;
+    let mut hosts = filled(stack.hosts, folder.path(), &variable).unwrap();
+    // The tests of secrets have the note on stored variables.
+    if let Some(Value::Array(mut notes)) = hosts[0].as_object_mut().unwrap().remove("notes") {
+        notes.retain(|note| !note.as_str().unwrap().starts_with("runs and saved failures"));
+        if !notes.is_empty() {
+            hosts[0]["notes"] = notes.into();
+        }
+    }
+    Ok(hosts)
+}
+
+/// Returns the hosts with the values of their secrets.
+fn filled(
+    hosts: Vec<Value>,
+    folder: &Path,
+    environment: &dyn Fn(&str) -> Option<String>,
+) -> Result<Vec<Value>, String> {
+    let sources = Sources { folder, environment, packed: &BTreeMap::new(), read_experiment: &|_| Literals::default() };
+    let mut arguments = serde_json::json!({ "hosts": hosts });
+    rumormill_compose::fill_secrets(&mut arguments, folder, &sources)?;
+    Ok(arguments["hosts"].as_array().unwrap().clone())
 }
 
 /// The same, with the fields of [`Options`].
 fn read_with(files: &[(&str, &str)], options: Value) -> Result<Stack, Error> {
     let folder = folder_with(files);
     let options: Options = serde_json::from_value(options).unwrap();
-    rumormill_compose::read_stack(&folder.path().join(files[0].0), folder.path(), &variable, &options)
+    rumormill_compose::read(&folder.path().join(files[0].0), folder.path(), &variable, &options)
 }
 
 fn load(text: &str) -> Result<Vec<Value>, Error> {

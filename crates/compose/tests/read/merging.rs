@@ -199,33 +199,3 @@ fn odd_forms_mean_what_they_do_to_compose() {
     });
     assert_has(&read(ODD).unwrap()[0], expected);
 }
-
-#[test]
-fn a_secret_of_any_env_file_is_stored_by_name_and_found_again() {
-    let files = [
-        ("compose.yaml", "include: [db/compose.yaml]\nservices: {a: {image: i, command: [$TOKEN, $SET]}}"),
-        ("db/compose.yaml", "services: {db: {image: i, command: [$PASSWORD]}}"),
-        ("db/.env", "PASSWORD=inner-secret"),
-        ("a.env", "PART=outer"),
-        ("b.env", "TOKEN=$PART-secret"),
-    ];
-    let folder = crate::folder_with(&files);
-    let options = serde_json::from_value(json!({"env_files": ["a.env", "b.env"]})).unwrap();
-    let file = folder.path().join("compose.yaml");
-    let stack = rumormill_compose::read_stack(&file, folder.path(), &crate::variable, &options).unwrap();
-    assert_eq!(stack.variables, ["SET"]);
-    let mut arguments = json!({"hosts": stack.hosts});
-    assert!(!arguments.to_string().contains("-secret"), "{arguments}");
-    rumormill_compose::fill_secrets(&mut arguments, folder.path(), &crate::variable).unwrap();
-    assert_eq!(arguments["hosts"][0]["command"], json!(["inner-secret"]));
-    assert_eq!(arguments["hosts"][1]["command"], json!(["outer-secret", "set"]));
-}
-
-#[test]
-fn a_value_that_looks_like_a_credential_can_still_be_a_path_or_a_number() {
-    let text = service("volumes: ['$DATA:/data']\n    scale: $AUTH_REPLICAS\n    environment: {P: $DB_PASSWORD}");
-    let files = [("compose.yaml", &*text), (".env", "DB_PASSWORD=postgres\nDATA=./postgres\nAUTH_REPLICAS=2")];
-    let hosts = read_with(&files, json!({})).unwrap().hosts;
-    assert_eq!((hosts.len(), &hosts[0]["mounts"][0]["source"]), (2, &json!("postgres")));
-    assert_eq!(hosts[0]["environment"]["P"], "{secret:DB_PASSWORD@.env}");
-}

@@ -2,6 +2,8 @@
 
 #[cfg(feature = "capture")]
 mod ip;
+#[cfg(feature = "capture")]
+mod masking;
 mod words;
 
 use std::fmt::{self, Debug, Display};

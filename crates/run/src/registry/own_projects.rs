@@ -23,7 +23,7 @@ pub(super) fn remember(experiment: &Experiment) -> Option<()> {
     let file =
         std::path::absolute(experiment.path.as_ref().filter(|_| is_failure || experiment.is_compose_file())?).ok()?;
     let entry = serde_json::to_vec(&(file, &*experiment.source)).ok()?;
-    for place in places_of(&experiment.source)?.iter().take(if is_failure { 2 } else { 1 }) {
+    for place in places_of(&experiment.source_without_secrets())?.iter().take(if is_failure { 2 } else { 1 }) {
         if std::fs::read(place).ok().as_ref() != Some(&entry) {
             std::fs::create_dir_all(place.parent()?).ok()?;
             rumormill_fs::replace(place, &entry).ok()?;
@@ -35,7 +35,7 @@ pub(super) fn remember(experiment: &Experiment) -> Option<()> {
 pub(super) fn program_with(name: &str, source: &str) -> Option<Program> {
     places_of(source)?.iter().find_map(|place| {
         let (file, known): (PathBuf, String) = serde_json::from_slice(&std::fs::read(place).ok()?).ok()?;
-        let known = Some(known).filter(|known| known == source && file.exists())?;
-        Experiment::read(name, known, Some(file)).ok()?.program()
+        let known = Experiment::read(name, known, Some(file.clone())).ok()?;
+        if file.exists() && known.source_without_secrets() == source { known.program() } else { None }
     })
 }

@@ -10,7 +10,7 @@ use rumormill_core::plan::{Fault, FileSystemModel, FinalReads, Plan, SharedStart
 use rumormill_core::property::Property;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Duration, ParameterError, Parameters, Wire};
-use rumormill_experiment::{Program, ProgramKind};
+use rumormill_experiment::{Program, ProgramKind, Secrets};
 use rumormill_images::{Cache, Image};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::inquiry::{Answer, Inquiry};
@@ -24,6 +24,7 @@ use rumormill_supervisor::{
 };
 use serde_json::{Map, Value, json};
 
+use super::packed::Packed;
 use super::{BoxedSink, Checked, PropertyLine, Runnable, SimulateError, Simulated, checks};
 use crate::rewind::{Rewind, rerunning};
 
@@ -70,19 +71,24 @@ impl Saved {
 /// Reads the programs of an experiment, and opens each of their images once.
 struct Loader<'a> {
     saved: &'a Saved,
-    /// The cache of a pack, which has all its images.
-    packed: Option<Cache>,
+    packed: Option<&'a Packed>,
+    /// Those of the programs that were last read.
+    secrets: Secrets,
     images: BTreeMap<(String, PathBuf), Result<Arc<Image>, String>>,
     snapshot_memory: usize,
     note: fn(&str),
 }
 
-impl Loader<'_> {
+impl<'a> Loader<'a> {
+    fn new(saved: &'a Saved, packed: Option<&'a Packed>, snapshot_memory: usize, note: fn(&str)) -> Self {
+        Self { saved, packed, secrets: Secrets::default(), images: BTreeMap::new(), snapshot_memory, note }
+    }
+
     fn open(&mut self, reference: &str, folder: &Path) -> Result<Arc<Image>, String> {
         let note = self.note;
         let digest = self.saved.hashes[format!("{IMAGE}{reference}")].as_str();
-        let open = || match self.packed.as_ref().zip(digest) {
-            Some((cache, digest)) => cache.open(digest, folder, &mut |_| {}),
+        let open = || match self.packed.zip(digest) {
+            Some((packed, digest)) => packed.images.open(digest, folder, &mut |_| {}),
             // A saved failure needs no archive while the cache has its image.
             None => Cache::of_user()?.open(reference, folder, &mut |progress| note(progress)).or_else(|why| {
                 let saved = digest.and_then(|digest| Cache::of_user().ok()?.open(digest, folder, &mut |_| {}).ok());
@@ -95,8 +101,12 @@ impl Loader<'_> {
     }
 
     fn read(&mut self, program: &Program, installation: &Installation) -> Result<Arc<Deployment>, String> {
-        let (arguments, timeout) = (program.arguments_with_secrets()?, program.timeout.unwrap_or(TIMEOUT));
-        let folder = &program.folder;
+        let (folder, timeout) = (&program.folder, program.timeout.unwrap_or(TIMEOUT));
+        let (arguments, secrets) = match self.packed {
+            Some(packed) => program.arguments_with_secrets(&packed.supplier, &packed.secrets)?,
+            None => program.arguments_with_secrets(folder, &BTreeMap::new())?,
+        };
+        self.secrets = secrets;
         let mut programs = match program.kind {
             ProgramKind::Servers => {
                 let open = &mut |reference: &str, folder: &Path| self.open(reference, folder);
@@ -114,10 +124,10 @@ impl Loader<'_> {
 
 pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str)) -> Result<Arc<dyn Runnable>, String> {
     let saved = Saved::take_from(&mut program)?;
-    let (packed, cache) = super::packed::contents_around(&program.folder)?.unzip();
-    let mut loader = Loader { saved: &saved, packed: cache, images: BTreeMap::new(), snapshot_memory, note };
-    let mut installation = match packed {
-        Some(packed) => packed,
+    let packed = Packed::around(&program.folder)?;
+    let mut loader = Loader::new(&saved, packed.as_ref(), snapshot_memory, note);
+    let mut installation = match &packed {
+        Some(packed) => packed.installation.clone(),
         None if saved.has_real_paths => Installation::with_real_paths(&program.folder, Environment::current()),
         None => Installation::new(&program.folder, &Environment::current()),
     };
@@ -129,7 +139,7 @@ pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str))
         programs = loader.read(&program, &installation)?;
     }
     let mut warnings = programs.warnings();
-    let hashes = programs.hashes();
+    let mut hashes = programs.hashes();
     // The saved PATH repeats such a run exactly. But if the current one leads to other programs, those may be the fix.
     let with_saved_path = saved.variables.as_ref().map(|saved| installation.variables.clone().with_path_of(saved));
     if let Some(restored) = with_saved_path.filter(|it| saved.has_real_paths && *it != installation.variables)
@@ -144,15 +154,21 @@ pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str))
         (installation, programs) = (restored, candidate);
     }
     let variables = if programs.inherits() { installation.variables } else { Environment::default() };
-    let hashes = json!(hashes);
-    let changed = saved.hashes.as_object().into_iter().flatten().filter(|(name, hash)| hashes[name] != **hash);
-    let mut changes: Vec<String> = changed.map(|(name, _)| format!("{name} has changed")).collect();
+    let mut changes = Vec::new();
+    for (name, hash) in saved.hashes.as_object().into_iter().flatten() {
+        // A pack has only a part of each mount, and cannot change.
+        if packed.is_none() && hashes.get(name).map(String::as_str) != hash.as_str() {
+            changes.push(format!("{name} has changed"));
+        }
+    }
+    // A password can be guessed from its hash.
+    hashes.retain(|name, _| !loader.secrets.are_in_file(&program.folder.join(name), false));
     warnings.extend(changes.iter().map(|it| format!("{it} since this failure was saved, so the run may differ")));
     for change in saved.variables.iter().flat_map(|saved| variables.changes_since(saved)) {
         warnings.push(format!("{change} now, so the run may differ from the saved one"));
         changes.push(change);
     }
-    program.arguments.extend([(HASHES.into(), hashes), (INHERITED.into(), json!(variables))]);
+    program.arguments.extend([(HASHES.into(), json!(hashes)), (INHERITED.into(), json!(variables))]);
     program.arguments.extend((!saved.has_real_paths).then(|| (FIXED_PATHS.into(), true.into())));
     Ok(Arc::new(Entry { program, programs, changes, warnings }))
 }
@@ -161,8 +177,8 @@ pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str))
 pub(super) struct Recording {
     pub protocol: Arc<dyn Runnable>,
     pub installation: Installation,
-    /// See [`Deployment::copied_paths`].
-    pub copied_paths: Vec<String>,
+    pub programs: Arc<Deployment>,
+    pub secrets: Secrets,
     /// The digests of the containers' images, by their names.
     pub images: BTreeMap<String, String>,
 }
@@ -170,7 +186,7 @@ pub(super) struct Recording {
 pub(super) fn load_recording(mut program: Program) -> Result<Recording, String> {
     let saved = Saved::take_from(&mut program)?;
     let installation = Installation::new(&program.folder, &Environment::current()).recording();
-    let mut loader = Loader { saved: &saved, packed: None, images: BTreeMap::new(), snapshot_memory: 0, note: |_| {} };
+    let mut loader = Loader::new(&saved, None, 0, |_| {});
     let programs = loader.read(&program, &installation)?;
     let mut images = BTreeMap::new();
     for (name, hash) in programs.hashes() {
@@ -182,9 +198,9 @@ pub(super) fn load_recording(mut program: Program) -> Result<Recording, String> 
         }
         images.insert(image.into(), hash);
     }
-    let copied_paths = programs.copied_paths();
-    let protocol = Arc::new(Entry { program, programs, changes: Vec::new(), warnings: Vec::new() });
-    Ok(Recording { protocol, installation, copied_paths, images })
+    let protocol =
+        Arc::new(Entry { program, programs: Arc::clone(&programs), changes: Vec::new(), warnings: Vec::new() });
+    Ok(Recording { protocol, installation, programs, secrets: loader.secrets, images })
 }
 
 /// The arguments that a trial fills in.

@@ -58,16 +58,21 @@ impl std::hash::Hash for Container {
     }
 }
 
-/// Gives each host that names an image its container.
-pub(crate) fn create_all(hosts: &mut [Declared], folder: &Path, open: OpenImage<'_>) -> Result<(), String> {
+/// Gives each host that names an image its container. It adds to the `machine`'s record of used files, if that has one.
+pub(crate) fn create_all(
+    hosts: &mut [Declared],
+    folder: &Path,
+    machine: &Root,
+    open: OpenImage<'_>,
+) -> Result<(), String> {
     hosts.iter_mut().filter(|host| host.image.is_some()).for_each(mounts::add_shared_memory);
     let images = images::open_all(hosts, folder, open)?;
     implied::add_all(hosts, &images)?;
     let has_volumes = hosts.iter().flat_map(|host| &host.mounts).any(|mount| mount.origin == Origin::Image);
     let has_fifos = images.iter().flatten().any(|image| !image.fifos.is_empty());
-    let containers = create(hosts, &images, folder, false)?;
+    let containers = create(hosts, &images, folder, machine, false)?;
     // What cannot be created in the former way has no saved failure either.
-    let former = (has_volumes || has_fifos).then(|| create(hosts, &images, folder, true).unwrap_or_default());
+    let former = (has_volumes || has_fifos).then(|| create(hosts, &images, folder, machine, true).unwrap_or_default());
     let mut former = former.into_iter().flatten().map(Arc::new);
     for (host, container) in hosts.iter_mut().filter(|host| host.image.is_some()).zip(containers) {
         host.container = Some(Arc::new(Container { former: former.next(), ..container }));
@@ -79,6 +84,7 @@ fn create(
     hosts: &[Declared],
     images: &[Option<Arc<Image>>],
     folder: &Path,
+    machine: &Root,
     is_former: bool,
 ) -> Result<Vec<Container>, String> {
     let mut containers = Vec::new();
@@ -87,7 +93,7 @@ fn create(
         let mut container =
             Container::new(host, Arc::clone(image), folder).map_err(|why| format!("{}: {why}", host.name))?;
         for &Fifo { ref path, mode, user, group, .. } in image.fifos.iter().filter(|_| !is_former) {
-            let fifo = Item { file: LowerFile::fifo(mode), owner: Owner { user, group }, contents: None };
+            let fifo = Item::bare(LowerFile::fifo(mode), Owner { user, group });
             container.root.lay(path, fifo.alone());
         }
         containers.push((host, container));
@@ -102,6 +108,9 @@ fn create(
         container.isolation.is_read_only = host.read_only;
         container.isolation.is_offline = host.network_owner.is_some_and(|owner| hosts[owner as usize - 1].is_offline());
         container.isolation.domain.clone_from(&host.domainname);
+        if container.root.share_record_of(machine) {
+            mounts::list_shared_volumes(container);
+        }
     }
     Ok(containers.into_iter().map(|(_, container)| container).collect())
 }

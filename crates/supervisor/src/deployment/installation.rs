@@ -1,16 +1,19 @@
 //! What hosts without an image find installed: their files, the experiment's folder among them, and their variables.
 
 use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::io;
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rumormill_images::{Entry, Image};
-use rumormill_kernel::fs::LowerFile;
+use rumormill_kernel::fs::{LowerFile, Owner};
 
 use super::environment::Environment;
 use super::places::{PROJECT, Places};
-use super::root::{Item, Root};
+use super::root::{Contents, Item, Root, Use};
 use crate::machine::sdk;
 
 /// The files and the variables of hosts without an image.
@@ -66,22 +69,41 @@ impl Installation {
 
     /// Returns that record, by the paths in a host.
     #[must_use]
-    pub fn used_files(&self) -> BTreeMap<Vec<u8>, Entry> {
+    pub fn used_files(&self) -> BTreeMap<Vec<u8>, (Entry, Use)> {
         self.root.used_files()
     }
 
     /// Adds a file or a whole folder to that record. Its path starts at the experiment's folder. Returns that in a host.
-    #[must_use]
-    pub fn use_all(&self, path: &str) -> PathBuf {
+    pub(crate) fn use_copy(&self, path: &str) -> PathBuf {
         let top = self.root.resolve(self.folder.join(path).as_os_str().as_bytes()).unwrap_or_default();
         let mut pending = vec![top.clone()];
         while let Some(path) = pending.pop() {
             if let Some(Item { file: LowerFile::Directory(_), .. }) = self.root.describe(&path) {
                 let names = self.root.listing(&path).unwrap_or_default();
                 pending.extend(names.iter().map(|(name, _)| super::root::join(&path, name)));
+            } else {
+                self.root.real_path(&path);
             }
         }
-        std::ffi::OsStr::from_bytes(&top).into()
+        OsStr::from_bytes(&top).into()
+    }
+
+    /// Adds what containers have used of a bind mount's source to that record. Returns the source's path in a host.
+    pub(crate) fn use_mount(&self, path: &str) -> PathBuf {
+        let top = self.root.resolve(self.folder.join(path).as_os_str().as_bytes()).unwrap_or_default();
+        self.root.look_up_mounted(&top);
+        OsStr::from_bytes(&top).into()
+    }
+
+    /// Shows a real file at a host's path, where a pack lacks one.
+    ///
+    /// # Errors
+    /// When the file is missing.
+    pub fn supply(&mut self, path: &str, real: &Path) -> io::Result<()> {
+        let about = real.metadata()?;
+        let file = Item::regular(Contents::Real(real.into()), about.len() as usize, about.mode() & 0o777, Owner::ROOT);
+        Arc::make_mut(&mut self.root).lay(path.as_bytes(), file.alone());
+        Ok(())
     }
 
     /// Returns the path by which a host knows a real file.

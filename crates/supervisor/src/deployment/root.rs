@@ -3,6 +3,7 @@
 //! A host without an image has only such layers here, and the real machine's files beneath them.
 
 mod real;
+mod usage;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -20,6 +21,8 @@ use rustix::fs::{MemfdFlags, memfd_create};
 use super::places::{Located, Places};
 use crate::reuse::cache::Key;
 pub(crate) use real::Listing;
+use usage::Usage;
+pub use usage::Use;
 
 /// As in path_resolution(7).
 const LINKS_MAX: usize = 40;
@@ -32,6 +35,8 @@ pub(crate) struct Item {
     pub file: LowerFile,
     pub owner: Owner,
     pub contents: Option<Contents>,
+    /// Its real path, if a bind mount has brought it.
+    pub origin: Option<Arc<Path>>,
 }
 
 #[derive(Clone)]
@@ -49,8 +54,8 @@ pub(crate) struct Root {
     key: Key,
     /// Without these, the machine's files have only their real paths.
     places: Option<Arc<Places>>,
-    /// The machine's files that have been looked up, if that is recorded.
-    used: Option<Arc<Mutex<Tree>>>,
+    /// What hosts have used of the machine's files, if that is recorded.
+    usage: Option<Arc<Mutex<Usage>>>,
 }
 
 /// A tree that replaces all at and below a path.
@@ -87,12 +92,20 @@ pub(crate) fn path_of_descriptor(file: &File) -> String {
 }
 
 impl Item {
+    /// Returns one that has no contents.
+    pub fn bare(file: LowerFile, owner: Owner) -> Self {
+        Self { file, owner, contents: None, origin: None }
+    }
+
     pub fn directory(mode: u32, owner: Owner) -> Self {
-        Self { file: LowerFile::Directory(mode), owner, contents: None }
+        Self::bare(LowerFile::Directory(mode), owner)
     }
 
     pub fn regular(contents: Contents, size: usize, mode: u32, owner: Owner) -> Self {
-        Self { file: LowerFile::Regular { mode, size, modified: EPOCH.into() }, owner, contents: Some(contents) }
+        Self {
+            contents: Some(contents),
+            ..Self::bare(LowerFile::Regular { mode, size, modified: EPOCH.into() }, owner)
+        }
     }
 
     pub fn of_bytes(bytes: &[u8], mode: u32, owner: Owner) -> Self {
@@ -108,7 +121,7 @@ impl Item {
                 (LowerFile::Regular { mode, size: *size as usize, modified }, Some(Contents::Real(contents.clone())))
             }
         };
-        Self { file, owner: Owner { user, group }, contents }
+        Self { file, owner: Owner { user, group }, contents, origin: None }
     }
 
     /// Returns a tree of nothing else.
@@ -147,7 +160,11 @@ impl Root {
     /// Returns what is at an absolute path, and follows no link.
     pub fn get(&self, path: &[u8]) -> Option<Item> {
         match self.layer_of(path) {
-            Some((layer, rest)) => layer.tree.get(rest).cloned(),
+            Some((layer, rest)) => {
+                let item = layer.tree.get(rest)?;
+                self.note(item.origin.as_deref(), Use::Listed);
+                Some(item.clone())
+            }
             None => self.image.as_ref()?.entry(path).map(Item::of_entry),
         }
     }
@@ -205,10 +222,12 @@ impl Root {
 
     /// Returns the real file that has a file's contents.
     pub fn real_path(&self, path: &[u8]) -> Option<PathBuf> {
-        match self.locate(path) {
+        let real = match self.locate(path) {
             Some(Located::Real(real)) => Some(real),
             _ => self.get(path)?.contents?.real_path(),
-        }
+        };
+        self.note(real.as_deref(), Use::Read);
+        real
     }
 
     /// Returns the path by which the host knows a real file.

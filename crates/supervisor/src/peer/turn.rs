@@ -143,7 +143,7 @@ impl Supervised {
             STOP_STREAM => self.ask_for_quiet(cx, line),
             _ if line.is_empty() || line.starts_with(GREETING) => {}
             REPORT_STREAM => return self.read_report(cx, line),
-            REMARKS => cx.note(line),
+            REMARKS => cx.note(&*mask(line)),
             _ => return self.ask_roles(|role, host| role.takes_line(host, cx, stream, line).then_some(())).is_none(),
         }
         false

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use rumormill_core::Context;
 use rumormill_core::behaviour::Behaviour;
+use rumormill_core::secrets::mask;
 use rumormill_core::trace::CLIENT;
 use rumormill_core::view::INVOKED;
 use serde_json::{Value, json};
@@ -84,7 +85,12 @@ impl Client {
                     return wrong(flaw);
                 }
                 Some(Pending { id, .. }) => {
-                    cx.complete(id, &json!({ "type": outcome, "value": report["value"] }).to_string())
+                    // Only a result is checked. The value of another reply is the text of an error.
+                    let value = match &report["value"] {
+                        Value::String(error) if outcome != "ok" => mask(error).into(),
+                        value => value.clone(),
+                    };
+                    cx.complete(id, &json!({ "type": outcome, "value": value }).to_string());
                 }
                 None => return wrong("completes no operation in flight"),
             },

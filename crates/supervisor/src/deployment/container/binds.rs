@@ -59,15 +59,14 @@ pub(super) fn read(top: &Path, folder: &Path, owner: Owner) -> Result<(Tree, Key
 fn describe(real: &Path, owner: Owner) -> io::Result<Option<Item>> {
     let metadata = real.symlink_metadata()?;
     let mode = metadata.permissions().mode() & 0o1777;
-    Ok(if metadata.is_symlink() {
-        Some(Item {
-            file: LowerFile::SymbolicLink(real.read_link()?.into_os_string().into_vec()),
-            owner,
-            contents: None,
-        })
+    let item = if metadata.is_symlink() {
+        Item::bare(LowerFile::SymbolicLink(real.read_link()?.into_os_string().into_vec()), owner)
     } else if metadata.is_dir() {
-        Some(Item::directory(mode, owner))
+        Item::directory(mode, owner)
+    } else if metadata.is_file() {
+        Item::regular(Contents::Real(real.into()), metadata.len() as usize, mode, owner)
     } else {
-        metadata.is_file().then(|| Item::regular(Contents::Real(real.into()), metadata.len() as usize, mode, owner))
-    })
+        return Ok(None);
+    };
+    Ok(Some(Item { origin: Some(real.into()), ..item }))
 }

@@ -148,7 +148,7 @@ fn contents_of(uses: &[&Use<'_>], containers: &mut Containers<'_>, folder: &Path
         return containers[*container].1.copy(name, top, folder);
     } else if let Some(device) = &declared.device {
         let file = LowerFile::SymbolicLink(device.clone().into());
-        return Ok(Item { file, owner: Owner::ROOT, contents: None }.alone());
+        return Ok(Item::bare(file, Owner::ROOT).alone());
     } else if let Some(text) = &declared.text {
         return Ok(Item::of_bytes(text.as_bytes(), 0o444, Owner::ROOT).alone());
     } else if declared.tmpfs {
@@ -213,4 +213,11 @@ pub(super) fn add_all(containers: &mut Containers<'_>, folder: &Path, is_former:
         container.process.mounts.push(Mount { path, is_read_only: it.declared.read_only, volume });
     }
     Ok(())
+}
+
+/// Lists the volumes that a container shares. Its kernel knows their files from the start, and looks none of them up.
+pub(super) fn list_shared_volumes(container: &Container) {
+    for (volume, _) in container.process.mounts.iter().flat_map(|mount| &mount.volume) {
+        container.root.tree_at(format!("{VOLUMES}/{}", volume.number).as_bytes());
+    }
 }

@@ -1,21 +1,17 @@
 //! The real machine's files beneath a root without an image.
 
-use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::sync::Arc;
 use std::{fs, io};
 
-use rumormill_images::{Entry, Kind};
 use rumormill_kernel::SECOND;
 use rumormill_kernel::fs::{FileType, LowerFile, Owner};
 
-use super::{Contents, Item, Root};
+use super::{Contents, Item, Root, Use};
 use crate::deployment::accounts::is_system_id;
 use crate::deployment::places::{Located, Places, STARTS, is_unlisted};
-use crate::lock;
 
 /// The names in a folder, with their types.
 pub(crate) type Listing = Vec<(Vec<u8>, FileType)>;
@@ -54,19 +50,7 @@ impl Item {
             },
         };
         let contents = metadata.is_file().then(|| Contents::Real(path.into()));
-        Some(Self { file, owner: Owner { user, group }, contents })
-    }
-
-    fn to_entry(&self) -> Option<Entry> {
-        let (kind, mode, modified) = match &self.file {
-            LowerFile::Directory(mode) => (Kind::Directory, *mode, 0),
-            LowerFile::SymbolicLink(target) => (Kind::Link(target.clone()), 0o777, 0),
-            &LowerFile::Regular { mode, size, modified } => {
-                let contents = self.contents.as_ref()?.real_path()?;
-                (Kind::File { size: size as u64, contents }, mode, (modified / i128::from(SECOND)) as i64)
-            }
-        };
-        Some(Entry { kind, mode, user: self.owner.user, group: self.owner.group, modified })
+        Some(Self { file, owner: Owner { user, group }, contents, origin: None })
     }
 }
 
@@ -75,19 +59,9 @@ impl Root {
         Self { places: Some(places.into()), ..Self::default() }
     }
 
-    /// Returns a copy that remembers which of the machine's files are used.
-    pub fn recording(&self) -> Self {
-        Self { used: Some(Arc::default()), ..self.clone() }
-    }
-
-    pub fn used_files(&self) -> BTreeMap<Vec<u8>, Entry> {
-        let Some(used) = &self.used else { return BTreeMap::new() };
-        lock(used).iter().filter_map(|(path, item)| Some((path.clone(), item.to_entry()?))).collect()
-    }
-
     /// Whether a dynamic loader must be looked up here. Otherwise the real kernel finds it unnoticed.
     pub fn has_own_loaders(&self) -> bool {
-        self.image.is_some() || self.used.is_some()
+        self.image.is_some() || self.usage.is_some()
     }
 
     /// Returns what a path leads to, unless an image or a layer has it.
@@ -105,16 +79,16 @@ impl Root {
     /// Like [`Root::get`], also for the machine's files.
     pub fn describe(&self, path: &[u8]) -> Option<Item> {
         let item = match self.locate(path) {
-            None => return self.get(path),
+            None => return self.get(path).inspect(|item| self.note(item.origin.as_deref(), Use::Described)),
             Some(Located::Nothing) => return None,
             Some(Located::Real(real)) => Item::of_real(&real)?,
             Some(Located::Directory) => Item::directory(0o755, Owner::ROOT),
             Some(Located::Link(target)) => {
                 let file = LowerFile::SymbolicLink(target.into_os_string().into_vec());
-                Item { file, owner: Owner::ROOT, contents: None }
+                Item::bare(file, Owner::ROOT)
             }
         };
-        self.used.iter().for_each(|used| _ = lock(used).insert(path.into(), item.clone()));
+        self.note_lookup(path, &item);
         Some(item)
     }
 

@@ -1,0 +1,205 @@
+//! Looks up the values of references when the hosts are about to run, and masks them in all output from then on.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use rumormill_core::secrets::{mask_from_now_on, remember, remembered};
+use serde_json::Value as Json;
+
+use super::copies::Ordinary;
+use super::credentials;
+use super::literals::Literals;
+use super::parts::{self, Part};
+use super::reference::{BETWEEN_FILES, OPENING, RAW, Reference, WRITTEN};
+use crate::env_file::{self, Variables};
+use crate::interpolation::Lookup;
+use crate::notes::Notes;
+use crate::variables::DOT_ENV;
+use crate::{files, load};
+
+/// Where the values of references are.
+pub struct Sources<'a> {
+    /// The folder at which the paths of env files start. For a pack, that is the receiver's.
+    pub folder: &'a Path,
+    /// The variables of this process.
+    pub environment: &'a dyn Fn(&str) -> Option<String>,
+    /// The values that a pack has brought, by their references.
+    pub packed: &'a BTreeMap<String, String>,
+    /// Reads the literals of an experiment file.
+    pub read_experiment: &'a dyn Fn(&Path) -> Literals,
+}
+
+/// The secrets that the hosts of an experiment get.
+#[derive(Default)]
+pub struct Secrets {
+    /// The values by their references.
+    pub values: BTreeMap<String, Secret>,
+    /// The files that Compose `secrets` name.
+    pub files: Vec<PathBuf>,
+    /// The secrets that a text cannot have by chance, apart from literals.
+    pub(super) distinct: Vec<String>,
+}
+
+/// The value of a reference.
+pub struct Secret {
+    /// The variable that has it, or the name of a literal.
+    pub name: String,
+    /// The Compose file or the experiment file of a literal.
+    pub written_in: Option<String>,
+    /// Its text.
+    pub value: String,
+}
+
+/// Replaces each reference in the arguments of `servers(..)` with its value. From now on, this process masks those values,
+/// the contents of the files that are mounted as secrets, and the credentials in `.env`. `folder` is the experiment's.
+///
+/// # Errors
+/// When a value cannot be found. The message names all that are missing.
+pub fn fill(arguments: &mut Json, folder: &Path, sources: &Sources) -> Result<Secrets, String> {
+    // In the experiment of a Compose file, the requests of the HTTP clients come from that file too.
+    let is_compose_file = arguments.get("compose_options").is_some();
+    let Some(hosts) = arguments.get_mut("hosts").and_then(Json::as_array_mut) else { return Ok(Secrets::default()) };
+    let mut filler = Filler::new(folder, sources);
+    for host in hosts.iter_mut() {
+        let is_service = is_compose_file || host["from_compose"] == true;
+        filler.fill_value(host, is_service);
+    }
+    if !filler.missing.is_empty() {
+        return Err(Vec::from_iter(filler.missing.into_values()).join("\n"));
+    }
+
+    let Filler { mut secrets, defaults, .. } = filler;
+    let mut outside = Vec::from_iter(secrets.files.iter().filter_map(|file| files::read(file).ok()));
+    // A program can read `.env` through a mount.
+    for (name, value) in &defaults {
+        outside.extend(credentials::find_in(name, value).into_iter().map(|found| value[found.range].to_owned()));
+    }
+    let ordinary = Ordinary::of(hosts);
+    for (reference, secret) in &secrets.values {
+        remember(reference, &secret.value);
+        match secret.written_in {
+            Some(_) => mask_from_now_on(ordinary.forms_of(&secret.value)),
+            None => outside.push(secret.value.clone()),
+        }
+    }
+    for value in outside {
+        mask_from_now_on(ordinary.forms_of(&value));
+        if ordinary.is_distinct(value.trim()) {
+            secrets.distinct.push(value.trim().into());
+        }
+    }
+    Ok(secrets)
+}
+
+struct Filler<'a> {
+    folder: &'a Path,
+    sources: &'a Sources<'a>,
+    /// The variables of `.env`.
+    defaults: Variables,
+    /// The values in each file that a reference has named.
+    files: BTreeMap<String, Variables>,
+    secrets: Secrets,
+    /// What to do about each secret that was not found, by its name.
+    missing: BTreeMap<String, String>,
+}
+
+impl<'a> Filler<'a> {
+    fn new(folder: &'a Path, sources: &'a Sources<'a>) -> Self {
+        let defaults = read_env_files(DOT_ENV, sources.folder, sources.environment);
+        Self {
+            folder,
+            sources,
+            defaults,
+            files: BTreeMap::new(),
+            secrets: Secrets::default(),
+            missing: BTreeMap::new(),
+        }
+    }
+
+    /// A host that is no service has only literals. Other braces there may be a script's.
+    fn fill_value(&mut self, value: &mut Json, is_service: bool) {
+        match value {
+            Json::String(text) if text.contains(OPENING) => {
+                let mut filled = String::new();
+                for part in parts::around_references(text) {
+                    match part {
+                        Part::Hole { text, .. } if is_service || text.contains(WRITTEN) => {
+                            filled += &self.value_of(&text[OPENING.len()..text.len() - 1]);
+                        }
+                        Part::Plain(text) | Part::Hole { text, .. } => filled += &text,
+                        Part::Secret { .. } | Part::Border => {}
+                    }
+                }
+                *text = filled;
+            }
+            Json::Array(items) => {
+                for item in items {
+                    self.fill_value(item, is_service);
+                }
+            }
+            Json::Object(fields) => {
+                if fields.remove("is_secret") == Some(true.into())
+                    && let Some(source) = fields.get("source").and_then(Json::as_str)
+                {
+                    self.secrets.files.push(self.folder.join(source));
+                }
+                for field in fields.values_mut() {
+                    self.fill_value(field, is_service);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Looks in a pack, in the project, and at what the command line or the job of a cluster has brought.
+    fn value_of(&mut self, text: &str) -> String {
+        let reference = Reference::parse(text);
+        let packed = self.sources.packed.get(text).cloned();
+        let Some(value) = packed.or_else(|| self.in_project(reference)).or_else(|| remembered().remove(text)) else {
+            let file = reference.written_in().or(reference.file).unwrap_or(DOT_ENV).trim_start_matches(RAW);
+            let folder = if reference.written_in().is_some() { self.folder } else { self.sources.folder };
+            let (name, file) = (reference.name, folder.join(file));
+            let advice = format!("set that variable, or put it in {}", file.display());
+            self.missing.insert(name.into(), format!("the secret {name} is stored only by its name; {advice}"));
+            return String::new();
+        };
+        let written_in = reference.written_in().map(String::from);
+        self.secrets
+            .values
+            .insert(text.into(), Secret { name: reference.name.into(), written_in, value: value.clone() });
+        value
+    }
+
+    /// Looks in the reference's file, in the environment, and in `.env`.
+    fn in_project(&mut self, reference: Reference) -> Option<String> {
+        let Sources { folder, environment, read_experiment, .. } = self.sources;
+        let outer = |name: &str| environment(name).or_else(|| self.defaults.get(name).cloned());
+        let mut value = None;
+        if let Some(file) = reference.file {
+            let values = self.files.entry(file.into()).or_insert_with(|| match reference.written_in() {
+                Some(file) if file.ends_with(".star") => read_experiment(&self.folder.join(file)).values,
+                Some(file) => load::literals_of(&self.folder.join(file)).values,
+                None => read_env_files(file, folder, &outer),
+            });
+            value = values.get(reference.name).cloned();
+        }
+        let value = value.or_else(|| outer(reference.name))?;
+        let Some(number) = reference.number else { return Some(value) };
+        let found = credentials::find(&value).into_iter().nth(number.checked_sub(1)?)?;
+        Some(value[found.range].into())
+    }
+}
+
+fn read_env_files(names: &str, folder: &Path, outer: Lookup) -> Variables {
+    let mut variables = Variables::new();
+    for name in names.split(BETWEEN_FILES) {
+        let raw = name.strip_prefix(RAW);
+        let text = files::read_with_line_ends(&folder.join(raw.unwrap_or(name))).unwrap_or_default();
+        // What precedes an error is still of use, and a variable that is missing is reported.
+        _ = match raw {
+            Some(_) => env_file::parse_raw(&text, outer, &mut variables),
+            None => env_file::parse(&text, name, outer, &mut variables, &Notes::default()),
+        };
+    }
+    variables
+}
