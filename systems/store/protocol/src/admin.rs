@@ -63,7 +63,7 @@ pub struct Status {
     pub members: Vec<PeerId>,
     /// The version of `members`: the number of membership changes so far.
     pub version: u64,
-    /// Whether the replica refuses calls because it is not a member, or has not caught up after losing its disk.
+    /// Whether the replica refuses calls because it is not a member, or has not caught up after a restart.
     pub fenced: bool,
     /// Whether the replica's lease has expired: it refuses calls because it may have been evicted.
     pub out_of_touch: bool,

@@ -83,13 +83,29 @@ pub enum Order {
 }
 
 /// The acknowledgement level: how durable an update must be before it is acknowledged or visible to queries.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Ack {
     /// One replica holds the update in memory, and writes it to disk within a second.
     Memory,
     /// One replica has it on disk.
-    #[default]
     Fsync,
     /// This many other replicas also have the update on disk, so it survives the permanent loss of that many replicas.
     Replicas(u32),
+}
+
+impl Ack {
+    /// Returns the default level of a new store: two disks, unless that would stop all writes when one replica is down.
+    #[must_use]
+    pub fn for_replicas(replicas: u32) -> Self {
+        if replicas >= 3 { Self::Replicas(1) } else { Self::Fsync }
+    }
+
+    /// Returns the number of members that must hold an update before it is executed.
+    #[must_use]
+    pub fn write_quorum(self) -> usize {
+        match self {
+            Self::Memory | Self::Fsync => 1,
+            Self::Replicas(others) => others as usize + 1,
+        }
+    }
 }

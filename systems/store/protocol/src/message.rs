@@ -241,8 +241,8 @@ pub enum Refusal {
     /// The call needs a response from this replica, which is unresponsive.
     #[error("the request needs replica {0}, which does not respond; restart it, or evict it")]
     Missing(PeerId),
-    /// The last replica of a store cannot be removed.
-    #[error("this is the last replica, and a store needs at least one")]
+    /// A removal would leave fewer replicas than an update needs.
+    #[error("this is the last replica that a write needs; add a spare first")]
     LastMember,
     /// The result does not fit into one message.
     #[error("the response exceeds 2 MiB; request less at once")]

@@ -135,4 +135,10 @@ pub enum Failure {
     /// The front end has too many calls or sessions.
     #[error("the front end is overloaded: try again later")]
     Full,
+    /// A server's more precise form of [`Failure::Unknown`], for an update that needs this many disks.
+    #[error(
+        "timed out before {0} replicas confirmed the write, so the outcome is unknown: start those that `rumormill \
+         store status` shows as unreachable, or restart the store with --ack fsync to write to one disk"
+    )]
+    Unconfirmed(usize),
 }

@@ -7,7 +7,6 @@ use smallvec::SmallVec;
 
 use super::Replica;
 use super::dependencies::{Waiter, shortfall};
-use super::handle_calls::write_quorum;
 use super::log::{AppendError, Entry};
 use super::outbox::Seen;
 use crate::retired_incarnations::RetiredIncarnations;
@@ -228,7 +227,7 @@ impl<A: Application> Replica<A> {
 
     /// Returns whether a record is on enough disks to be executed.
     pub(super) fn is_stable(&self, cx: &Context<'_, Store<A>>, slot: Slot, number: u64) -> bool {
-        let quorum = write_quorum(cx.config.ack);
+        let quorum = cx.config.ack.write_quorum();
         // A committed Raft entry is on the disks of a majority.
         let is_agreed = slot == Slot::FORCED && quorum <= self.members.replicas.members.len() / 2 + 1;
         quorum == 1 || is_agreed || number <= self.stable.get(slot)
@@ -236,7 +235,7 @@ impl<A: Application> Replica<A> {
 
     /// Executes the records that, according to the timestamp table, are now on enough members' disks.
     pub(super) fn stabilize(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let quorum = write_quorum(cx.config.ack);
+        let quorum = cx.config.ack.write_quorum();
         if quorum == 1 {
             return;
         }

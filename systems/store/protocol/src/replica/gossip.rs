@@ -7,7 +7,6 @@ use rumormill_core::{Context, Instant, PeerId};
 use serde::Serialize;
 use smallvec::SmallVec;
 
-use super::handle_calls::write_quorum;
 use super::log::AppendError;
 use super::timestamp_table::{Members, Row};
 use super::{Replica, Timer};
@@ -104,7 +103,7 @@ impl<A: Application> Replica<A> {
     /// Gossips new updates before the next round if there are many, or if calls wait for them to be replicated.
     pub(super) fn gossip_eagerly(&mut self, cx: &mut Context<'_, Store<A>>) {
         let unsent = self.counts.taken - self.accepted_at_last_gossip;
-        if unsent == 0 || (unsent < cx.config.gossip_after as u64 && write_quorum(cx.config.ack) == 1) {
+        if unsent == 0 || (unsent < cx.config.gossip_after as u64 && cx.config.ack.write_quorum() == 1) {
             return;
         }
         for peer in self.members.others() {
@@ -165,7 +164,7 @@ impl<A: Application> Replica<A> {
         why: GossipReason,
         mut finished: Vec<CallId>,
     ) {
-        let is_waited_for = write_quorum(cx.config.ack) > 1;
+        let is_waited_for = cx.config.ack.write_quorum() > 1;
         let Some(row) = self.members.row(peer) else { return };
         let mut since = since.cloned().unwrap_or_else(|| row.expected());
         let is_paused = why != GossipReason::Asked
@@ -266,6 +265,7 @@ impl<A: Application> Replica<A> {
             return;
         }
         row.record_report(&gossip.held, &gossip.value);
+        self.check_incarnation(cx, &gossip.held);
         self.counts.gossip_received += 1;
         self.latest_time = self.latest_time.max(gossip.time);
         self.calls.finish(&gossip.finished, false);
@@ -277,13 +277,14 @@ impl<A: Application> Replica<A> {
         }
         self.on_low_watermark(from, gossip.floor, &gossip.held);
         self.stabilize(cx);
+        self.confirm_restored(cx);
         self.answer_ready(cx);
         self.collect();
         self.check_for_gaps(cx, from, &gossip.since, &gossip.upto);
         if self.members.ended.covers(self.log.held(), &gossip.held) {
             self.on_caught_up_with(cx, from);
         }
-        let sends_more = self.members.row(from).is_some_and(|row| row.more) || write_quorum(cx.config.ack) > 1;
+        let sends_more = self.members.row(from).is_some_and(|row| row.more) || cx.config.ack.write_quorum() > 1;
         if gossip.answer {
             self.send_gossip(cx, from, None, GossipReason::Asked, Vec::new());
         } else if sends_more {

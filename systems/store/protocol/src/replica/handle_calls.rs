@@ -11,7 +11,7 @@ use super::log::MAX_LOG;
 use super::outbox::Seen;
 use super::parked_calls::{Chain, DeferredAnswer};
 use crate::{
-    Ack, Application, Call, Calls, HlcTimestamp, Indication, InjectedBug, Op, Order, Ordered, Packed, Record, Refusal,
+    Application, Call, Calls, HlcTimestamp, Indication, InjectedBug, Op, Order, Ordered, Packed, Record, Refusal,
     RetiredIncarnation, Service, SessionId, Slot, Store, Timestamp,
 };
 
@@ -156,6 +156,7 @@ impl<A: Application> Replica<A> {
     fn unavailability(&self, cx: &mut Context<'_, Store<A>>) -> Option<Refusal> {
         match self.service {
             _ if self.is_fenced() || self.is_tainted || self.is_lease_expired(cx) => Some(Refusal::Fenced),
+            _ if !self.unconfirmed.is_empty() => Some(Refusal::Fenced),
             Service::Offline => Some(Refusal::Offline),
             Service::Overloaded => Some(Refusal::Overloaded),
             Service::Online => {
@@ -398,13 +399,5 @@ impl<A: Application> Replica<A> {
         if self.outbox.answer(front, call, seen, result) {
             self.outbox.send(cx, &self.value_timestamp, self.latest_time);
         }
-    }
-}
-
-/// Returns the number of members that must have an update on disk before it is executed.
-pub(super) fn write_quorum(ack: Ack) -> usize {
-    match ack {
-        Ack::Memory | Ack::Fsync => 1,
-        Ack::Replicas(others) => others as usize + 1,
     }
 }

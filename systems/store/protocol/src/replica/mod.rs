@@ -65,6 +65,8 @@ pub struct Replica<A: Application> {
     adopted_retirements: RetiredIncarnations,
     /// A vector clock of the updates that are on enough members' disks to be executed.
     stable: Timestamp,
+    /// The updates that were read from disk at boot and left unexecuted. Empty once all are stable.
+    unconfirmed: Timestamp,
     waiting: dependencies::Waiting,
     /// Records and calls that were woken and must be rechecked. Always empty once an event has been handled.
     ready: dependencies::Ready,
@@ -149,6 +151,7 @@ impl<A: Application> Replica<A> {
             adopted: Timestamp::new(),
             adopted_retirements: RetiredIncarnations::default(),
             stable: Timestamp::new(),
+            unconfirmed: Timestamp::new(),
             waiting: dependencies::Waiting::default(),
             ready: dependencies::Ready::default(),
             parked: parked_calls::Parked::default(),

@@ -12,7 +12,7 @@ use super::log::{AppendError, Log};
 use super::low_watermark::LowWatermarks;
 use super::timestamp_table::Members;
 use super::{Replica, Timer};
-use crate::{Ack, Application, ExecutionHistory, InjectedBug, Slot, Store, numbers};
+use crate::{Ack, Application, ExecutionHistory, InjectedBug, Slot, Store, Timestamp, numbers};
 
 /// Interval between disk writes with [`Ack::Memory`], where updates are acknowledged before they are written.
 pub(super) const FLUSH_EVERY: Duration = Duration::from_secs(1);
@@ -158,9 +158,39 @@ impl<A: Application> Replica<A> {
                 Err(AppendError::Known | AppendError::TooManyStreams) => {}
             }
         }
+        let is_unexecuted = |&(slot, count): &(Slot, u64)| self.log.executed().get(slot) < count;
+        self.unconfirmed = self.log.held().parts().filter(is_unexecuted).collect();
+        self.confirm_restored(cx);
         stale.into_iter().for_each(|key| cx.write(key, None));
         self.answer_ready(cx);
         Ok(())
+    }
+
+    /// Lets the replica serve calls once the updates from its disk are stable. The disk does not say which of them were
+    /// acknowledged, and without them the replica would answer from its last checkpoint.
+    pub(super) fn confirm_restored(&mut self, cx: &Context<'_, Store<A>>) {
+        let is_stable = |(slot, count): (Slot, u64)| {
+            slot == Slot::RETIRED || self.is_stable(cx, slot, count.min(self.log.held().get(slot)))
+        };
+        if self.unconfirmed.parts().all(is_stable) {
+            self.unconfirmed = Timestamp::new();
+        }
+    }
+
+    /// Begins a new incarnation if another member, which holds `held`, knows a later state of this one. That happens
+    /// when a virtual machine is restored with its memory. The state is replaced, because update numbers may be reused.
+    pub(super) fn check_incarnation(&mut self, cx: &mut Context<'_, Store<A>>, held: &Timestamp) {
+        let own = self.own_slot;
+        let is_outdated = held.get(own) > self.log.held().get(own) || self.members.ended.get(own).is_some();
+        if !is_outdated || cx.config.flaw == Some(InjectedBug::ReusedIncarnation) {
+            return;
+        }
+        cx.warn("this replica has resumed from an earlier state; it installs a snapshot from another one");
+        self.is_tainted = true;
+        cx.persist(disk::TAINTED, &[]);
+        self.parked.clear_deferred();
+        self.begin_incarnation(cx);
+        self.write_incarnation(cx);
     }
 
     /// Persists the newly accepted records. Call this before sending any message that reports them as held.

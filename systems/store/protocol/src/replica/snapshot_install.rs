@@ -9,7 +9,6 @@ use serde::Serialize;
 
 use super::call_table::CallTable;
 use super::dependencies::Waiter;
-use super::handle_calls::write_quorum;
 use super::log::Log;
 use super::snapshot_send::body_id;
 use super::{Replica, Timer};
@@ -253,7 +252,7 @@ impl<A: Application> Replica<A> {
         let others = self.members.others().len();
         // Any write quorum that includes this replica has `quorum - 1` other members. `needed` is the smallest number
         // of peers that is certain to include one of them.
-        let needed = match write_quorum(cx.config.ack) {
+        let needed = match cx.config.ack.write_quorum() {
             1 => 1,
             quorum => (others + 2).saturating_sub(quorum),
         };

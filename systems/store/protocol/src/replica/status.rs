@@ -78,7 +78,7 @@ impl<A: Application> Replica<A> {
             service: self.service,
             members: self.members.replicas.members.clone(),
             version: self.members.replicas.version,
-            fenced: self.is_fenced(),
+            fenced: self.is_fenced() || !self.unconfirmed.is_empty(),
             out_of_touch: false,
             stopped: self.is_stopped(),
             primary: self.consensus.primary(),

@@ -42,7 +42,9 @@ impl<A: Application> Replica<A> {
             AdminCommand::Add(peer) if members.contains(&peer) => Ok(()),
             AdminCommand::Add(peer) => self.admit(cx, peer),
             AdminCommand::Remove(peer) | AdminCommand::Evict(peer) if !members.contains(&peer) => Ok(()),
-            AdminCommand::Remove(_) | AdminCommand::Evict(_) if members.len() == 1 => Err(Refusal::LastMember),
+            AdminCommand::Remove(_) | AdminCommand::Evict(_) if members.len() <= cx.config.ack.write_quorum() => {
+                Err(Refusal::LastMember)
+            }
             // The primary does not remove itself: it transfers leadership to a member that stays.
             AdminCommand::Remove(peer) | AdminCommand::Evict(peer) if peer == cx.me => {
                 let next = self.transfer_leadership(cx);

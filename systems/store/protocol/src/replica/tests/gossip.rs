@@ -144,3 +144,20 @@ fn unacknowledged_records_are_resent_after_two_gossip_rounds() {
     assert_eq!(sent(Duration::from_millis(1_900)), 0, "the acknowledgements may be in flight");
     assert_eq!(sent(Duration::from_millis(200)), 2);
 }
+
+/// A virtual machine that is restored with its memory does not boot, and so continues its incarnation.
+#[test]
+fn a_replica_restored_with_its_memory_recovers_its_own_later_updates() {
+    let mut replicas = three(Ack::Fsync);
+    fill(&mut replicas[0], 1);
+    gossip_round(&mut replicas);
+    let saved = replicas[0].state.clone();
+    fill(&mut replicas[0], 3);
+    gossip_round(&mut replicas);
+    replicas[0].state = saved;
+    for _ in 0..4 {
+        advance_time(&mut replicas, Duration::from_secs(1));
+        gossip_round(&mut replicas);
+    }
+    assert_eq!(replicas.each_ref().map(|replica| inner(replica).value().len()), [3, 3, 3]);
+}
