@@ -46,10 +46,14 @@ fn unpack_store(name: &str) -> tempfile::TempDir {
 fn v2_store_directory_and_backup_preserve_key_expiry() {
     let directory = unpack_store("store-2.tar.gz");
     fs::copy(fixture::path("store-2.backup"), directory.path().join("backup")).unwrap();
-    run(directory.path(), ["store", "restore", "backup", "--dir", "restored"]).expect(0);
+    run(directory.path(), ["store", "restore", "backup", "--dir", "restored", "--token", "t"]).expect(0);
     for dir in ["store", "restored"] {
         let store = Server::start(directory.path(), &format!("store up --dir {dir} --json"));
         let mut stream = TcpStream::connect(store.ready["front_ends"][0]["redis"].as_str().unwrap()).unwrap();
+        if dir == "restored" {
+            write!(stream, "AUTH t\r\n").unwrap();
+            stream.read_exact(&mut [0; "+OK\r\n".len()]).unwrap();
+        }
         // `PEXPIREAT ... GT` succeeds only if the key already has an earlier expiry time.
         let commands =
             "PEXPIREAT session 4102444800001 GT\r\nMGET count lock gone session\r\nTTL lock\r\nDBSIZE\r\nQUIT\r\n";
@@ -212,7 +216,10 @@ fn backups_from_a_release_can_be_restored() {
         fs::copy(fixture::path(&format!("{system}.backup")), directory.path().join("backup")).unwrap();
         run(directory.path(), [system, "restore", "backup", "--dir", system]).expect(0);
     }
-    let store = Server::start(directory.path(), "store up --dir store --json");
+    let mut store = Server::start(directory.path(), "store up --dir store --json");
+    // The backup does not say whether its store had a token, so the restored one needs a token.
+    assert_eq!(store.request("GET", "/v1/keys/greeting", None).status, 401);
+    store.token = fs::read_to_string(directory.path().join("store/token")).unwrap().trim().into();
     assert_eq!(store.request("GET", "/v1/keys/greeting", None).json()["value"], "hello");
     let node = Server::start(directory.path(), "ring node --dir ring --listen 127.0.0.1:0 --json");
     assert_eq!(run(directory.path(), ["ring", "get", "greeting", "--server", &node.http]).expect(0).out, "hello");

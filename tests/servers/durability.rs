@@ -147,7 +147,7 @@ fn online_backup_restores_to_working_store() {
     drop(store);
 
     let restore = |file: &str, dir: &str| run(folder.path(), ["store", "restore", file, "--dir", dir]);
-    restore("backup", "new").expect(0).expect_stderr(&["holds no access token", "--token-file"]);
+    assert_eq!(restore("backup", "new").expect(0).err, "");
     let given = run(folder.path(), ["store", "restore", "backup", "--dir", "closed", "--token", "0123456789abcdef"]);
     assert_eq!(given.expect(0).err, "");
     assert_eq!(fs::read_to_string(folder.path().join("closed/token")).unwrap().trim(), "0123456789abcdef");

@@ -89,7 +89,7 @@ fn every_documented_operation_is_served() {
 #[test]
 fn session_token_ensures_read_your_writes_across_front_ends() {
     let folder = folder();
-    let store = Store::up(folder.path(), &["--front-ends", "2", "--gossip-every", "5s"]);
+    let store = Store::up(folder.path(), &["--front-ends", "2", "--gossip-every", "5s", "--ack", "fsync"]);
     let [here, there] = [0, 1].map(|place| store.http(place));
     let mut header = String::new();
     for nth in 0..10 {

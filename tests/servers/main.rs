@@ -21,6 +21,7 @@ mod redis_differential;
 mod resp;
 mod ring;
 mod store;
+mod store_defaults;
 #[path = "../support/mod.rs"]
 mod support;
 mod tokens;

@@ -14,8 +14,8 @@ use crate::support::http::send;
 use crate::support::processes::signal;
 use crate::support::{eventually, folder};
 
-/// A gossip interval so long that updates cannot spread by gossip during a test.
-const SLOW_GOSSIP: [&str; 2] = ["--gossip-every", "5s"];
+/// Settings with which updates cannot spread by gossip during a test.
+const SLOW_GOSSIP: [&str; 4] = ["--gossip-every", "5s", "--ack", "fsync"];
 
 fn client(store: &Store, front_end: usize, order: &str) -> Client {
     let mut client = Client::to(&store.redis(front_end));

@@ -117,7 +117,7 @@ fn commands_used_by_cache_libraries_are_supported() {
 #[test]
 fn exactly_one_competing_client_acquires_a_lock() {
     let folder = folder();
-    let store = Store::up(folder.path(), &["--front-ends", "3", "--gossip-every", "5s"]);
+    let store = Store::up(folder.path(), &["--front-ends", "3", "--gossip-every", "5s", "--ack", "fsync"]);
     let mut clients = [0, 1, 2].map(|place| Client::to(&store.redis(place)));
     for round in 0..20 {
         clients.iter_mut().for_each(|client| client.send(&["SET", "lock", "mine", "NX", "EX", "1000"]).unwrap());
@@ -145,7 +145,7 @@ fn an_oversized_or_abandoned_transaction_writes_nothing() {
 fn a_session_continues_at_another_front_end() {
     let folder = folder();
     // Gossip is so infrequent that only the session token can make a write visible at another replica in time.
-    let store = Store::up(folder.path(), &["--front-ends", "3", "--gossip-every", "5s"]);
+    let store = Store::up(folder.path(), &["--front-ends", "3", "--gossip-every", "5s", "--ack", "fsync"]);
     let [mut here, mut there] = [0, 1].map(|place| Client::to(&store.redis(place)));
     for nth in 0..20 {
         let value = nth.to_string();

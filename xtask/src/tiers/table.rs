@@ -227,6 +227,7 @@ pub const SYSTEMS: [(&str, &[&str]); 8] = [
             "rumormill::servers ordering::",
             "rumormill::servers ratings_client::",
             "rumormill::servers redis",
+            "rumormill::servers store_defaults::",
             "rumormill::servers up::",
         ],
     ),

@@ -29,8 +29,8 @@ type Node = NodeHandle<Store<Bundle>>;
 enum Request {
     /// Requests a `Contents` summary. If `digest_at` is set, it includes the digest at that time (Unix nanoseconds).
     Contents { digest_at: Option<u64> },
-    /// Requests a backup that contains at least the updates in `including`.
-    Backup { including: Timestamp },
+    /// Requests a backup that contains at least the updates in `including`. `has_token` goes into its header.
+    Backup { including: Timestamp, has_token: Option<bool> },
 }
 
 /// A summary of a member replica's data.
@@ -53,6 +53,8 @@ pub(crate) struct BackupHeader {
     /// The on-disk format version of the application's state. Version 1 backups lack this field.
     #[serde(default)]
     pub disk_format: u32,
+    /// Whether the front end that served the backup required a token. Backups of release 0.1.3 and earlier do not say.
+    pub has_token: Option<bool>,
 }
 
 /// Serves digest and backup requests until the replica stops.
@@ -81,8 +83,8 @@ async fn read<T: Send + 'static>(
 }
 
 async fn answer(node: &Node, cluster: &Cluster, mut call: Call) -> io::Result<()> {
-    let including = match serde_json::from_slice(&call.request)? {
-        Request::Backup { including } => including,
+    let (including, has_token) = match serde_json::from_slice(&call.request)? {
+        Request::Backup { including, has_token } => (including, has_token),
         Request::Contents { digest_at } => {
             let contents = read(node, move |replica| {
                 let (held, digest) =
@@ -106,8 +108,8 @@ async fn answer(node: &Node, cluster: &Cluster, mut call: Call) -> io::Result<()
     });
     let (value, time) = state.await?;
     let (replicas, front_ends) = (cluster.replicas.len() as u32, cluster.front_ends.len() as u32);
-    let header =
-        BackupHeader { replicas, front_ends, settings: cluster.settings.clone(), time, disk_format: DISK_FORMAT };
+    let settings = cluster.settings.clone();
+    let header = BackupHeader { replicas, front_ends, settings, time, disk_format: DISK_FORMAT, has_token };
     let mut writer = backup::Writer::new(BACKUP_KIND, Vec::new())?;
     writer.record(b"", &serde_json::to_vec(&header)?)?;
     let mut last = None;
@@ -136,9 +138,15 @@ pub(crate) async fn contents(node: &Node, replica: PeerId, digest_at: Option<u64
 }
 
 /// Requests a backup with at least the updates in `including`. Returns `None` if the replica sends none.
-pub(crate) async fn backup(node: &Node, replica: PeerId, including: Timestamp) -> Option<impl AsyncRead + use<>> {
+pub(crate) async fn backup(
+    node: &Node,
+    replica: PeerId,
+    including: Timestamp,
+    has_token: bool,
+) -> Option<impl AsyncRead + use<>> {
     let asked = async {
-        let mut response = node.call(replica, &serde_json::to_vec(&Request::Backup { including })?).await?;
+        let request = Request::Backup { including, has_token: Some(has_token) };
+        let mut response = node.call(replica, &serde_json::to_vec(&request)?).await?;
         let first = response.read_u8().await?;
         io::Result::Ok(io::Cursor::new([first]).chain(response))
     };

@@ -75,9 +75,16 @@ pub struct Place {
     pub redis: Option<SocketAddr>,
 }
 
+impl Place {
+    /// Returns the addresses at which this node listens for clients.
+    pub fn client_addresses(&self) -> impl Iterator<Item = SocketAddr> + use<> {
+        self.http.into_iter().chain(self.redis)
+    }
+}
+
 /// The settings of replicas and front ends.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, default)]
+#[serde(deny_unknown_fields, default = "Settings::when_omitted")]
 pub struct Settings {
     /// Acknowledgement level: `memory`, `fsync`, or the number of additional replicas that must store an update.
     pub ack: Ack,
@@ -99,8 +106,15 @@ pub struct Settings {
     pub overload: f64,
 }
 
-impl Default for Settings {
-    fn default() -> Self {
+impl Settings {
+    /// Returns the default settings of a new store with this many replicas.
+    #[must_use]
+    pub fn for_replicas(replicas: u32) -> Self {
+        Self { ack: Ack::for_replicas(replicas), ..Self::when_omitted() }
+    }
+
+    /// Returns the values of the settings that a cluster file omits. Existing stores depend on them.
+    fn when_omitted() -> Self {
         Self {
             ack: Ack::Fsync,
             gossip_ms: 100,
@@ -112,9 +126,7 @@ impl Default for Settings {
             overload: 0.0,
         }
     }
-}
 
-impl Settings {
     /// Returns the minimum lease duration in milliseconds. A shorter lease could expire between renewals.
     #[must_use]
     pub fn lease_least_ms(&self) -> u64 {
@@ -224,9 +236,9 @@ impl Cluster {
             return Err(format!("overload: {} is not between 0 and 1", self.settings.overload));
         }
         if let Ack::Replicas(more) = self.settings.ack
-            && more as usize >= self.replicas.len()
+            && more as usize >= self.holders().count()
         {
-            return Err(format!("ack: f+{more} needs more than the {} replicas of this store", self.replicas.len()));
+            return Err(format!("ack: f+{more} needs more than the {} replicas of this store", self.holders().count()));
         }
         let Settings { gossip_ms, retry_ms, delta_ms, council_ms, lease_ms, .. } = self.settings;
         if [gossip_ms, retry_ms, delta_ms, council_ms].contains(&0) {
@@ -368,7 +380,7 @@ mod tests {
 
     #[test]
     fn ack_level_exceeding_replica_count_is_rejected() {
-        let cluster = |ack| cluster(Settings { ack, ..Settings::default() }, Vec::new());
+        let cluster = |ack| cluster(Settings { ack, ..Settings::for_replicas(3) }, Vec::new());
         assert_eq!(cluster(Ack::Replicas(2)).unwrap().settings.ack, Ack::Replicas(2));
         let why = cluster(Ack::Replicas(3)).unwrap_err();
         assert_eq!(why, "ack: f+3 needs more than the 3 replicas of this store");
@@ -376,7 +388,7 @@ mod tests {
 
     #[test]
     fn spares_are_numbered_after_front_ends() {
-        let cluster = |spares| cluster(Settings::default(), spares);
+        let cluster = |spares| cluster(Settings::for_replicas(3), spares);
         let with = cluster(vec![place(5), place(6)]).unwrap();
         assert_eq!((with.config(true).spares, with.members().len()), (2, 6));
         assert_eq!(with.replica(6).unwrap().number, 6);
@@ -387,7 +399,7 @@ mod tests {
 
     #[test]
     fn front_ends_share_a_process_with_their_preferred_replica() {
-        let mut cluster = cluster(Settings::default(), Vec::new()).unwrap();
+        let mut cluster = cluster(Settings::for_replicas(3), Vec::new()).unwrap();
         (cluster.front_ends, cluster.spares) = ((4..=7).map(place).collect(), vec![place(8)]);
         let numbers = |apart| -> Vec<Vec<u32>> {
             let processes = cluster.processes(apart).into_iter();
@@ -399,7 +411,7 @@ mod tests {
 
     #[test]
     fn a_cluster_file_without_the_newer_fields_is_accepted() {
-        let new = cluster(Settings::default(), Vec::new()).unwrap();
+        let new = cluster(Settings::for_replicas(3), Vec::new()).unwrap();
         let mut old = serde_json::to_value(&new).unwrap();
         assert_eq!(old.get("spares"), None);
         old["settings"].as_object_mut().unwrap().remove("council_ms").unwrap();
@@ -408,7 +420,7 @@ mod tests {
 
     #[test]
     fn a_store_with_an_unsupported_disk_format_is_rejected() {
-        let new = cluster(Settings::default(), Vec::new()).unwrap();
+        let new = cluster(Settings::for_replicas(3), Vec::new()).unwrap();
         let mut old = serde_json::to_value(Cluster { founded: true, ..new }).unwrap();
         assert!(Cluster::parse(&old.to_string()).is_ok());
         old.as_object_mut().unwrap().remove("disk_format").unwrap();
@@ -417,14 +429,14 @@ mod tests {
 
     #[test]
     fn the_busy_poll_duration_is_limited() {
-        let cluster = |busy_poll_us| cluster(Settings { busy_poll_us, ..Settings::default() }, Vec::new());
+        let cluster = |busy_poll_us| cluster(Settings { busy_poll_us, ..Settings::for_replicas(3) }, Vec::new());
         assert!(cluster(0).is_ok() && cluster(1_000).is_ok());
         assert_eq!(cluster(1_001).unwrap_err(), "busy_poll_us: must be at most 1000");
     }
 
     #[test]
     fn a_lease_too_short_to_renew_is_rejected() {
-        let cluster = |lease_ms| cluster(Settings { lease_ms, ..Settings::default() }, Vec::new());
+        let cluster = |lease_ms| cluster(Settings { lease_ms, ..Settings::for_replicas(3) }, Vec::new());
         assert_eq!(cluster(Some(2_000)).unwrap().config(false).lease, Some(Duration::from_secs(2)));
         let why = cluster(Some(1_999)).unwrap_err();
         assert_eq!(why, "lease_ms: must be at least 2000, or connected replicas would reject calls");

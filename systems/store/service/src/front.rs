@@ -5,6 +5,7 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
+use rumormill_cli::token::is_exposed;
 use rumormill_net::{Node, NodeHandle};
 use rumormill_service::auth::AccessToken;
 use rumormill_store_protocol::Store;
@@ -28,26 +29,43 @@ pub struct FrontEnd {
 
 impl FrontEnd {
     /// Starts front end `number`. Must run within a [`LocalSet`](tokio::task::LocalSet). `folder` contains the cluster
-    /// file and, optionally, a `token` file whose contents clients must send. If the cluster file gives no address, the
-    /// front end listens on a free local port. Calls to a replica in `neighbors` bypass the network and are up to six
-    /// times as fast.
+    /// file and a `token` file whose contents clients must send, which is optional on loopback. If the cluster file
+    /// gives no address, the front end listens on a free local port. Calls to a replica in `neighbors` bypass the
+    /// network and are up to six times as fast.
     ///
     /// # Errors
-    /// If the cluster has no such front end, its node cannot be started, or an address is in use.
+    /// If the cluster has no such front end, its node cannot be started, or an address is in use or needs a token.
     pub async fn start(
         cluster: &Cluster,
         folder: &Path,
         number: u32,
         neighbors: &Neighbors,
     ) -> Result<Self, ServeError> {
+        Self::start_with(cluster, folder, number, neighbors, false).await
+    }
+
+    /// Like [`FrontEnd::start`], but an `open` front end needs no token beyond loopback.
+    pub(crate) async fn start_with(
+        cluster: &Cluster,
+        folder: &Path,
+        number: u32,
+        neighbors: &Neighbors,
+        open: bool,
+    ) -> Result<Self, ServeError> {
         let place = cluster.front_end(number)?;
         let token = AccessToken::load(folder).map_err(ServeError::Token)?;
+        if token.is_none()
+            && !open
+            && let Some(address) = place.client_addresses().find(|&address| is_exposed(address))
+        {
+            return Err(ServeError::NoToken { address, file: folder.join(rumormill_fs::token::FILE) });
+        }
         let (http_listener, http) = bind(place.http).await?;
         let (redis_listener, redis) = bind(place.redis).await?;
         let settings = settings(cluster, folder, place);
         let is_alone = neighbors.is_empty();
         let (node, mut indications) = Node::start_beside(neighbors, settings, cluster.config(false)).await?;
-        let pending = Rc::new(PendingCalls::new(node.clone(), is_alone));
+        let pending = Rc::new(PendingCalls::new(node.clone(), is_alone, cluster.settings.ack));
         let (submitter, dispatcher) = (Rc::clone(&pending), Rc::clone(&pending));
         let redis_calls = Rc::clone(&pending);
         let mut busy_poll = BusyPoll::new(Duration::from_micros(cluster.settings.busy_poll_us));

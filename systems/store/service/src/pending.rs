@@ -8,8 +8,8 @@ use std::time::Duration;
 use rumormill_core::PeerId;
 use rumormill_net::NodeHandle;
 use rumormill_store_protocol::{
-    AdminCommand, Answered, Application, ClientCall, Failure, Indication, Op, Order, Refusal, Request, SessionId, Slot,
-    Status, Store, Token,
+    Ack, AdminCommand, Answered, Application, ClientCall, Failure, Indication, Op, Order, Refusal, Request, SessionId,
+    Slot, Status, Store, Token,
 };
 use tokio::sync::{Notify, oneshot};
 use tokio::time::timeout;
@@ -70,6 +70,11 @@ pub(crate) enum Waiter<A: Application> {
     Once(oneshot::Sender<Answer<A>>),
 }
 
+struct PendingCall<A: Application> {
+    waiter: Waiter<A>,
+    is_update: bool,
+}
+
 /// A client connection with calls in flight.
 pub(crate) trait Connection<A: Application> {
     /// Stores the result of call `number`. Returns true if a reply is ready; the caller must then call `write`.
@@ -82,7 +87,8 @@ pub(crate) trait Connection<A: Application> {
 /// The pending-request table of a front end: clients' calls that wait for responses.
 pub(crate) struct PendingCalls<A: Application> {
     node: NodeHandle<Store<A>>,
-    waiting: RefCell<Vec<Option<Waiter<A>>>>,
+    ack: Ack,
+    waiting: RefCell<Vec<Option<PendingCall<A>>>>,
     free: RefCell<Vec<usize>>,
     queue: RefCell<Vec<ClientCall<A>>>,
     /// Sessions to close once the queued calls are submitted.
@@ -102,9 +108,10 @@ pub(crate) struct PendingCalls<A: Application> {
 
 impl<A: Application> PendingCalls<A> {
     /// Creates the table. Set `batches` to coalesce calls, which pays off if the replicas are remote.
-    pub fn new(node: NodeHandle<Store<A>>, batches: bool) -> Self {
+    pub fn new(node: NodeHandle<Store<A>>, batches: bool, ack: Ack) -> Self {
         Self {
             node,
+            ack,
             waiting: RefCell::default(),
             free: RefCell::default(),
             queue: RefCell::default(),
@@ -121,7 +128,8 @@ impl<A: Application> PendingCalls<A> {
     /// Queues a call. `waiter` receives its outcome, whether success or failure.
     pub fn ask(&self, op: Op<A::Update, A::Query>, options: CallOptions, waiter: Waiter<A>) {
         let CallOptions { session, seen, order, wait, timeout } = options;
-        let Some(place) = self.register(waiter) else { return };
+        let is_update = matches!(op, Op::Update(_));
+        let Some(place) = self.register(PendingCall { waiter, is_update }) else { return };
         let mut queue = self.queue.borrow_mut();
         queue.push(ClientCall { ticket: place as u64, session, seen, order, wait, op, patience: timeout });
         if queue.len() == 1 {
@@ -171,20 +179,20 @@ impl<A: Application> PendingCalls<A> {
         self.node.number_of(peer)
     }
 
-    /// Allocates a slot for a waiter. If the table is full, fails the call and returns `None`.
-    fn register(&self, waiter: Waiter<A>) -> Option<usize> {
+    /// Allocates a slot for a call. If the table is full, fails the call and returns `None`.
+    fn register(&self, call: PendingCall<A>) -> Option<usize> {
         let mut waiting = self.waiting.borrow_mut();
         if let Some(place) = self.free.borrow_mut().pop() {
-            waiting[place] = Some(waiter);
+            waiting[place] = Some(call);
             return Some(place);
         }
         if waiting.len() < MAX_WAITING {
-            waiting.push(Some(waiter));
+            waiting.push(Some(call));
             return Some(waiting.len() - 1);
         }
         drop(waiting);
         let (session, token) = (SessionId(0), Token::default());
-        waiter.complete(&mut Answered { ticket: 0, session, token, result: Err(Failure::Full) });
+        call.waiter.complete(&mut Answered { ticket: 0, session, token, result: Err(Failure::Full) });
         None
     }
 
@@ -245,11 +253,11 @@ impl<A: Application> PendingCalls<A> {
         let mut connections = Vec::new();
         for answered in &mut answers {
             let place = usize::try_from(answered.ticket).ok();
-            let waiter = place.and_then(|place| self.waiting.borrow_mut().get_mut(place)?.take());
-            if let (Some(place), Some(waiter)) = (place, waiter) {
+            let call = place.and_then(|place| self.waiting.borrow_mut().get_mut(place)?.take());
+            if let (Some(place), Some(PendingCall { waiter, is_update })) = (place, call) {
                 self.free.borrow_mut().push(place);
                 if let Err(failure) = &mut answered.result {
-                    *failure = self.by_number(*failure);
+                    *failure = self.explain(*failure, is_update);
                 }
                 connections.extend(waiter.complete(answered));
             }
@@ -258,10 +266,12 @@ impl<A: Application> PendingCalls<A> {
         None
     }
 
-    /// Replaces the peer ids in a failure with user-facing replica numbers.
-    fn by_number(&self, failure: Failure) -> Failure {
+    /// Replaces the peer ids in a failure with user-facing replica numbers, and says what a timed-out update needed.
+    fn explain(&self, failure: Failure, is_update: bool) -> Failure {
         let number = |peer| self.number_of(peer).map_or(peer, |number| PeerId(number.into()));
+        let quorum = self.ack.write_quorum();
         match failure {
+            Failure::Unknown if is_update && quorum > 1 => Failure::Unconfirmed(quorum),
             Failure::Refused(Refusal::Missing(peer)) => Failure::Refused(Refusal::Missing(number(peer))),
             Failure::Silent(peer) => Failure::Silent(number(peer)),
             Failure::Refused(Refusal::Lost(slot, upto)) if slot != Slot::FORCED => {
@@ -314,7 +324,7 @@ mod tests {
             replicas,
             front_ends,
             spares: Vec::new(),
-            settings: Settings::default(),
+            settings: Settings::for_replicas(1),
             founded: true,
             disk_format: DISK_FORMAT,
         }
@@ -327,7 +337,7 @@ mod tests {
         let scenario = async {
             let settings = settings(&cluster, folder.path(), &cluster.front_ends[0]);
             let (node, mut indications) = Node::<Store<Bundle>>::start(settings, cluster.config(false)).await.unwrap();
-            let pending = Rc::new(PendingCalls::new(node.clone(), true));
+            let pending = Rc::new(PendingCalls::new(node.clone(), true, Ack::Fsync));
             let submitter = Rc::clone(&pending);
             let submitter = spawn_local(async move { submitter.submit_batches().await });
             let op = Op::Query(bundle::Query::Kv(kv::Query::Size));

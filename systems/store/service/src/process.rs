@@ -29,15 +29,17 @@ impl Process {
         (replica, front_ends): (Option<u32>, &[u32]),
         founding: bool,
     ) -> Result<Self, ServeError> {
-        Self::start_with(cluster, folder, (replica, front_ends), (founding, OnDamage::Recover)).await
+        Self::start_with(cluster, folder, (replica, front_ends), (founding, OnDamage::Recover), false).await
     }
 
-    /// Like [`Process::start`], but the caller chooses how to handle a damaged database.
+    /// Like [`Process::start`], but the caller chooses how to handle a damaged database, and whether the front ends
+    /// are `open` to anyone.
     pub(crate) async fn start_with(
         cluster: &Cluster,
         folder: &Path,
         (replica, front_ends): (Option<u32>, &[u32]),
         how: (bool, OnDamage),
+        open: bool,
     ) -> Result<Self, ServeError> {
         let neighbors = Neighbors::default();
         let mut process = Self { replica: None, front_ends: Vec::new() };
@@ -46,7 +48,8 @@ impl Process {
             process.replica = Some((number, started));
         }
         for &number in front_ends {
-            process.front_ends.push((number, FrontEnd::start(cluster, folder, number, &neighbors).await?));
+            let started = FrontEnd::start_with(cluster, folder, number, &neighbors, open).await?;
+            process.front_ends.push((number, started));
         }
         Ok(process)
     }

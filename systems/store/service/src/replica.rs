@@ -1,7 +1,7 @@
 //! Runs a replica as a network server.
 
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rumormill_net::{Indications, Loopback, Node, NodeError, NodeHandle, NodeSettings, OfflineDisk};
@@ -41,6 +41,14 @@ pub enum ServeError {
     /// The store's access token cannot be read.
     #[error("{0}")]
     Token(std::io::Error),
+    /// A front end would listen beyond loopback without a token.
+    #[error("other machines can reach {address}, and the store has no token; write one to {}", file.display())]
+    NoToken {
+        /// The address.
+        address: SocketAddr,
+        /// The missing token file.
+        file: PathBuf,
+    },
 }
 
 /// The replicas and front ends of one thread, which communicate without network links.

@@ -60,6 +60,8 @@ pub struct LaunchSpec {
     pub founding: bool,
     /// Whether each front end runs in a separate process.
     pub apart: bool,
+    /// Whether front ends may listen beyond loopback without a token.
+    pub open: bool,
 }
 
 /// Why a store's processes did not start.
@@ -274,6 +276,9 @@ fn spawn(spec: &LaunchSpec, cluster: &Cluster, nodes: &[Place], on_damage: OnDam
     if spec.founding && cluster.replicas.contains(&nodes[0]) {
         command.arg("--bootstrap");
     }
+    if spec.open {
+        command.arg("--open");
+    }
     if on_damage == OnDamage::Refuse {
         command.arg("--keep-damaged");
     }
@@ -358,12 +363,12 @@ mod tests {
             replicas,
             front_ends,
             spares,
-            settings: Settings::default(),
+            settings: Settings::for_replicas(1),
             founded: true,
             disk_format: DISK_FORMAT,
         };
         let (program, cluster_file) = (program(folder.path()), folder.path().into());
-        let spec = LaunchSpec { program, cluster_file, founding: false, apart: false };
+        let spec = LaunchSpec { program, cluster_file, founding: false, apart: false, open: false };
         let died = Arc::new(Notify::new());
         let on_exit = Arc::clone(&died);
         let scenario = async {

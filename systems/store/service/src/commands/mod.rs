@@ -14,7 +14,7 @@ use rumormill_cli::{Command, CommandResult, Context, Run, register};
     after_help = "\
 Examples:
   rumormill store up --replicas 3
-  rumormill store up --replicas 3 --dir shop --ack f+1 --json"
+  rumormill store up --replicas 3 --dir shop --json"
 )]
 struct Store {
     #[command(subcommand)]

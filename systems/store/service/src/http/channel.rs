@@ -8,12 +8,13 @@ use rumormill_core::PeerId;
 use rumormill_net::NodeHandle;
 use rumormill_store_protocol::apps::Bundle;
 use rumormill_store_protocol::apps::bundle::{Query as BundleQuery, Update as BundleUpdate};
-use rumormill_store_protocol::{AdminCommand, Op, Refusal, Slot, Status, Store};
+use rumormill_store_protocol::{Ack, AdminCommand, Op, Refusal, Slot, Status, Store};
 use serde::Serialize;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::spawn_local;
 use utoipa::ToSchema;
 
+use crate::cluster::Cluster;
 use crate::pending::{self, Answer, CallOptions, PendingCalls, Waiter};
 
 /// The capacity of the channel; handlers wait when it is full.
@@ -60,12 +61,16 @@ pub(super) struct RequestChannel {
     pub replicas: Arc<[(u32, PeerId)]>,
     /// The timeout of a membership change.
     pub timeout: Duration,
+    /// The store's acknowledgement level.
+    pub ack: Ack,
+    /// Whether clients must send a token.
+    pub has_token: bool,
 }
 
 impl RequestChannel {
-    /// Opens the channel. `replicas` lists all replica and spare numbers; `timeout` applies to membership changes.
-    pub fn open(pending: Rc<PendingCalls<Bundle>>, replicas: &[u32], timeout: Duration) -> Self {
-        let replicas = replicas.iter().filter_map(|&number| Some((number, pending.peer_of(number)?))).collect();
+    pub fn open(pending: Rc<PendingCalls<Bundle>>, cluster: &Cluster, has_token: bool) -> Self {
+        let numbers = cluster.holders().map(|place| place.number);
+        let replicas = numbers.filter_map(|number| Some((number, pending.peer_of(number)?))).collect();
         let node = pending.node().clone();
         let (jobs, mut taken) = mpsc::channel::<Job>(MAX_QUEUED);
         spawn_local(async move {
@@ -87,7 +92,8 @@ impl RequestChannel {
                 }
             }
         });
-        Self { jobs, node, replicas, timeout }
+        let timeout = super::members::timeout(&cluster.settings);
+        Self { jobs, node, replicas, timeout, ack: cluster.settings.ack, has_token }
     }
 
     /// Returns the id of the replica or spare with this number.

@@ -99,7 +99,9 @@ pub(super) async fn backup(State(channel): State<RequestChannel>) -> Result<impl
     all.iter().for_each(|(.., contents)| including.merge(&contents.held));
     let numbers: Vec<String> = all.iter().map(|(number, ..)| number.to_string()).collect();
     for &(_, peer, _) in &all {
-        let Some(source) = admin::backup(&channel.node, peer, including.clone()).await else { continue };
+        let Some(source) = admin::backup(&channel.node, peer, including.clone(), channel.has_token).await else {
+            continue;
+        };
         let chunks = futures_util::stream::try_unfold(Box::pin(source), async |mut source| {
             let mut chunk = Vec::with_capacity(64 << 10);
             let read = source.read_buf(&mut chunk).await?;
@@ -108,7 +110,12 @@ pub(super) async fn backup(State(channel): State<RequestChannel>) -> Result<impl
         let headers = [("content-type", "application/octet-stream".into()), (INCLUDED, numbers.join(", "))];
         return Ok((headers, Body::from_stream(chunks)));
     }
-    let why = "no replica has executed all updates that the replicas hold; see `rumormill store status`, and try again";
+    let why = if (1..channel.ack.write_quorum()).contains(&all.len()) {
+        "too few replicas are up to confirm the updates that they hold; start another, or if the others are gone for \
+         good, set \"ack\": \"Fsync\" in cluster.json and restart these"
+    } else {
+        "no replica has executed all updates that the replicas hold; see `rumormill store status`, and try again"
+    };
     Err(Problem::new(StatusCode::BAD_GATEWAY, why))
 }
 

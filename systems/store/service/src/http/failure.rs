@@ -16,7 +16,7 @@ rumormill_service::error_responses! {
         504: "Timed out: the outcome is unknown.",
     }
     pub(super) ChangeFailed {
-        409: "The replica is the last member; a store needs at least one.",
+        409: "Too few replicas would remain, or the eviction could lose acknowledged writes.",
         503: "The membership is unchanged: no primary is reachable, or the primary has not heard from the replica.",
         504: "The change has begun but is not complete; repeat the request to keep waiting.",
     }
@@ -29,7 +29,7 @@ pub(super) fn failed(failure: Failure) -> Problem {
         | Failure::Refused(Refusal::Missing(_) | Refusal::NotPrimary(_) | Refusal::Overloaded | Refusal::Fenced) => {
             StatusCode::SERVICE_UNAVAILABLE
         }
-        Failure::Unknown | Failure::Silent(_) => StatusCode::GATEWAY_TIMEOUT,
+        Failure::Unknown | Failure::Silent(_) | Failure::Unconfirmed(_) => StatusCode::GATEWAY_TIMEOUT,
         Failure::Large => StatusCode::PAYLOAD_TOO_LARGE,
         Failure::Refused(Refusal::Large) => StatusCode::UNPROCESSABLE_ENTITY,
         Failure::Refused(Refusal::Unknown | Refusal::Lost(..) | Refusal::Early) => StatusCode::PRECONDITION_FAILED,

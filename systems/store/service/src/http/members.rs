@@ -6,15 +6,16 @@ use axum::Json;
 use axum::body::Bytes as Body;
 use axum::extract::{Path, State};
 use rumormill_core::PeerId;
-use rumormill_store_protocol::{AdminCommand, Refusal};
+use rumormill_store_protocol::{Ack, AdminCommand, Refusal};
 use serde::Deserialize;
 use tokio::time::{Instant, sleep};
 use utoipa::ToSchema;
 
 use super::channel::{ReplicaReport, RequestChannel};
+use super::eviction;
 use super::failure::{BadBody, ChangeFailed, NotFound};
 use super::kv::parsed;
-use super::replicas::{Answered, Replica, ask, ask_all, newest_members, number, shown};
+use super::replicas::{Answered, Replica, ask, ask_all, named, newest_members, number, shown, silent_members};
 use crate::cluster::Settings;
 use rumormill_service::problem::Problem;
 
@@ -25,17 +26,20 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 const JOIN_REQUEST_WITHIN: Duration = Duration::from_secs(6);
 
 /// Interval between repeated requests.
-const PAUSE: Duration = Duration::from_millis(100);
+pub(super) const PAUSE: Duration = Duration::from_millis(100);
 
 /// Whether a replica is to be a member.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct NewMember {
     member: bool,
-    /// With `member: false`: evict a replica that will never respond again; updates that only it holds are lost. A
-    /// replica that does respond is removed without loss.
+    /// With `member: false`: evict a replica that does not respond. This is refused if it could lose an acknowledged
+    /// write. A replica that does respond is removed without loss.
     #[serde(default)]
     dead: bool,
+    /// With `dead`: evict the replica even if acknowledged writes may be on its disk alone.
+    #[serde(default)]
+    accept_loss: bool,
 }
 
 /// Returns the timeout of a membership change. It includes the lease duration, because a newly elected primary must
@@ -63,19 +67,18 @@ pub(super) async fn change(
     let wanted: NewMember = parsed(&body)?;
     let number = number(&channel, &replica)?;
     let peer = channel.peer_of(number).ok_or_else(super::failure::stopped)?;
-    let command = match wanted {
-        NewMember { member: true, dead: false } => AdminCommand::Add(peer),
-        NewMember { member: false, dead: false } => AdminCommand::Remove(peer),
-        NewMember { member: false, dead: true } => AdminCommand::Evict(peer),
-        NewMember { member: true, dead: true } => {
-            return Err(Problem::bad("dead", "dead: a dead replica cannot be added; omit this field"));
-        }
-    };
-    let all = ask_all(&channel).await;
-    // Adding an unresponsive member could cost the consensus group its quorum.
-    if wanted.member && all.iter().any(|one| one.number == number && one.report.is_none()) {
-        return Err(super::failure::not_changed(&format!("replica {number} does not respond; is it running?")));
+    if wanted.member && wanted.dead {
+        return Err(Problem::bad("dead", "dead: a dead replica cannot be added; omit this field"));
     }
+    let all = ask_all(&channel).await;
+    let command = if wanted.member {
+        check_addition(&channel, number, &all)?;
+        AdminCommand::Add(peer)
+    } else if wanted.dead && eviction::may_evict(&channel, number, &all, wanted.accept_loss).await? {
+        AdminCommand::Evict(peer)
+    } else {
+        AdminCommand::Remove(peer)
+    };
     let mut reconfiguration = Reconfiguration::begin(&channel, number, wanted.member, &all);
     let start = Instant::now();
     let row = loop {
@@ -88,6 +91,34 @@ pub(super) async fn change(
         sleep(PAUSE).await;
     };
     Ok(Json(shown(&row, Some(wanted.member))))
+}
+
+/// Fails if a spare could not become a working replica now.
+fn check_addition(channel: &RequestChannel, number: u32, all: &[Answered]) -> Result<(), Problem> {
+    // Adding an unresponsive member could cost the consensus group its quorum.
+    if all.iter().any(|one| one.number == number && one.report.is_none()) {
+        return Err(super::failure::not_changed(&format!("replica {number} does not respond; is it running?")));
+    }
+    // A new member serves calls only once it has caught up with one replica of every write quorum that includes it.
+    let is_new = newest_members(all).is_some_and(|members| !members.contains(&number));
+    let silent = silent_members(all);
+    let quorum = channel.ack.write_quorum();
+    if is_new && quorum > 1 && silent.len() >= quorum - 1 {
+        let why = format!("replica {number} cannot catch up without {}; restart or evict that first", named(&silent));
+        return Err(super::failure::not_changed(&why));
+    }
+    Ok(())
+}
+
+/// Explains why the store cannot do with one replica less.
+fn too_few_would_remain(ack: Ack) -> Problem {
+    Problem::conflict(match ack.write_quorum() {
+        1 => "this is the last replica, and a store needs at least one".into(),
+        quorum => format!(
+            "a write needs {quorum} replicas, and fewer would remain; add a spare first, or restart the store with a \
+             lower --ack"
+        ),
+    })
 }
 
 /// The progress of a membership change.
@@ -108,10 +139,7 @@ struct Reconfiguration {
 impl Reconfiguration {
     fn begin(channel: &RequestChannel, number: u32, member: bool, all: &[Answered]) -> Self {
         let reached = || all.iter().filter_map(|one| Some((one.number, one.report.as_ref()?)));
-        let silent = |one: &&Answered| {
-            one.report.is_none() && newest_members(all).is_some_and(|members| members.contains(&one.number))
-        };
-        let silent = all.iter().filter(silent).map(|one| one.number).collect();
+        let silent = silent_members(all);
         // The replica with the newest membership is the most likely to know the current primary.
         let hint =
             reached().filter(|(_, report)| report.primary.is_some()).max_by_key(|(_, report)| report.status.version);
@@ -134,7 +162,7 @@ impl Reconfiguration {
         };
         match report.result {
             Ok(()) => return Ok(self.check_completion(channel, &report).await),
-            Err(Refusal::LastMember) => return Err(Problem::conflict(Refusal::LastMember.to_string())),
+            Err(Refusal::LastMember) => return Err(too_few_would_remain(channel.ack)),
             Err(Refusal::NotPrimary(hint)) => match hint.and_then(|peer| channel.number_of(peer)) {
                 Some(primary) if primary != self.to => self.to = primary,
                 _ => self.try_next(channel, "no primary is elected: a majority of the replicas must be up".into()),
@@ -185,11 +213,6 @@ impl Reconfiguration {
     fn timeout_problem(self) -> Problem {
         if self.has_begun { super::failure::not_yet(&self.why) } else { super::failure::not_changed(&self.why) }
     }
-}
-
-fn named(numbers: &[u32]) -> String {
-    let words: Vec<String> = numbers.iter().map(|number| format!("replica {number}")).collect();
-    words.join(", ")
 }
 
 fn missing(channel: &RequestChannel, peer: PeerId) -> String {

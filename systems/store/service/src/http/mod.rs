@@ -2,6 +2,7 @@
 
 mod channel;
 mod contents;
+mod eviction;
 mod failure;
 mod kv;
 mod members;
@@ -33,8 +34,7 @@ pub(crate) async fn listen(
     cluster: Cluster,
     token: Option<AccessToken>,
 ) {
-    let replicas: Vec<u32> = cluster.holders().map(|place| place.number).collect();
-    let channel = RequestChannel::open(pending, &replicas, members::timeout(&cluster.settings));
+    let channel = RequestChannel::open(pending, &cluster, token.is_some());
     let router = http::router(routes(), channel, Some(MAX_OPERATION_BYTES));
     connections::serve(listener, auth::require(router, token), connections::USUAL).await;
 }

@@ -60,7 +60,7 @@ pub(super) struct ReachedReplica {
     after_ms: f64,
     /// A spare is not a member until it is added.
     member: Option<bool>,
-    /// The replica accepts no calls: it is not a member, or it lost its disk and has not caught up yet.
+    /// The replica accepts no calls: it is not a member, or it has not caught up after a restart.
     fenced: bool,
     /// The replica accepts no calls: its lease has expired, so it may have been evicted.
     out_of_touch: bool,
@@ -117,6 +117,18 @@ pub(super) async fn ask(channel: &RequestChannel, number: u32, command: AdminCom
 pub(super) fn newest_members(all: &[Answered]) -> Option<&[u32]> {
     let reached = all.iter().filter_map(|one| one.report.as_ref());
     reached.max_by_key(|report| (report.status.version, !report.status.fenced)).map(|report| &report.members[..])
+}
+
+/// Returns the members that did not respond.
+pub(super) fn silent_members(all: &[Answered]) -> Vec<u32> {
+    let members = newest_members(all).unwrap_or_default();
+    all.iter().filter(|one| one.report.is_none() && members.contains(&one.number)).map(|one| one.number).collect()
+}
+
+/// Names replicas in a message: `replica 2 and replica 3`.
+pub(super) fn named(numbers: &[u32]) -> String {
+    let words: Vec<String> = numbers.iter().map(|number| format!("replica {number}")).collect();
+    words.join(" and ")
 }
 
 /// Get the status of every replica and spare.

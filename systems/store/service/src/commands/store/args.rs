@@ -9,18 +9,20 @@ use clap::{Args, Subcommand};
 use rumormill_store_protocol::Ack;
 
 use rumormill_cli::JsonArgs;
+use rumormill_cli::token::OpenArgs;
 
 /// `rumormill store ...`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum StoreCommand {
     /// Start a store on this machine: one process per replica, which also hosts the front ends
     #[command(after_help = "\
-Processes that exit are restarted. Ctrl-C stops all of them.
+Processes that exit are restarted. Ctrl-C stops all of them. Beyond loopback, clients need a token,
+which is generated if none is given.
 
 Examples:
   rumormill store up --replicas 3
   rumormill store up --sample                   and then: rumormill movies
-  rumormill store up --replicas 5 --front-ends 2 --dir shop --ack f+1
+  rumormill store up --replicas 5 --front-ends 2 --dir shop --ack f+2
   rumormill store up --spares 1                 and then: rumormill store add 5
   rumormill store up --redis 127.0.0.1:6380    and then: redis-cli -p 6380")]
     Up(UpArgs),
@@ -59,16 +61,15 @@ Examples:
   rumormill store remove 2
   rumormill store remove 2 --server http://127.0.0.1:40123")]
     Remove(ChangeArgs),
-    /// Evict a dead replica; updates that only it held are lost
+    /// Continue without a replica that does not respond
     #[command(after_help = "\
-A majority of the replicas must be up. With --ack f+1, no acknowledged update is lost. Without
---lease, make sure that the replica is dead: a partitioned one keeps serving the clients that reach
-it.
+The other replicas must be up, and be a majority. An eviction that could lose an acknowledged write
+is refused, as in a store with --ack fsync or memory.
 
 Examples:
   rumormill store evict 2
   rumormill store evict 2 --server http://127.0.0.1:40123")]
-    Evict(ChangeArgs),
+    Evict(EvictArgs),
     /// Show the status of each replica and spare of a running store, and compare their contents
     #[command(after_help = "\
 Exits with 1 if two replicas have executed the same updates but hold different data.
@@ -85,7 +86,8 @@ Examples:
     Backup(BackupArgs),
     /// Create a new store from a backup
     #[command(after_help = "\
-Session tokens of the old store are not valid in the new one.
+If the old store had an access token, the new one gets a new token, unless one is given. Session
+tokens of the old store are not valid in the new one.
 Examples:
   rumormill store restore shop.backup --dir shop2       and then: rumormill store up --dir shop2")]
     Restore(RestoreArgs),
@@ -129,7 +131,7 @@ pub(crate) struct UpArgs {
     pub(crate) redis: SocketAddr,
     /// When an update is acknowledged: memory (one replica holds it, and writes it within a second), fsync (it is on
     /// one disk), or f+1, f+2 ... (it is on the disks of that many more replicas, and not visible before) [default:
-    /// fsync]
+    /// f+1, or fsync with fewer than three replicas, --sample or --data]
     #[arg(long, value_name = "LEVEL", value_parser = ack)]
     pub(crate) ack: Option<Ack>,
     /// Interval between gossip rounds [default: 100ms]
@@ -150,6 +152,8 @@ pub(crate) struct UpArgs {
     /// The fraction of calls that a replica rejects as overloaded [default: 0]
     #[arg(long, value_name = "FRACTION")]
     pub(crate) overload: Option<f64>,
+    #[command(flatten)]
+    pub(crate) open: OpenArgs,
     #[command(flatten)]
     pub(crate) json: JsonArgs,
 }
@@ -182,6 +186,8 @@ pub(crate) struct InitArgs {
     #[arg(long, value_name = "DURATION", value_parser = lease)]
     pub(crate) lease: Option<Lease>,
     #[command(flatten)]
+    pub(crate) open: OpenArgs,
+    #[command(flatten)]
     pub(crate) json: JsonArgs,
 }
 
@@ -191,6 +197,8 @@ pub(crate) struct ServeArgs {
     /// This host's folder
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: PathBuf,
+    #[command(flatten)]
+    pub(crate) open: OpenArgs,
 }
 
 /// The duration of a lease. `None` disables leases.
@@ -225,6 +233,8 @@ pub(crate) struct OneArgs {
     /// Exit when this process does
     #[arg(long, value_name = "PID", hide = true)]
     pub(crate) parent: Option<u32>,
+    #[command(flatten)]
+    pub(crate) open: OpenArgs,
 }
 
 /// `rumormill store add`, `remove` and `evict`.
@@ -237,6 +247,16 @@ pub(crate) struct ChangeArgs {
     pub(crate) server: ServerArgs,
     #[command(flatten)]
     pub(crate) json: JsonArgs,
+}
+
+/// `rumormill store evict`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct EvictArgs {
+    #[command(flatten)]
+    pub(crate) change: ChangeArgs,
+    /// Evict it even if acknowledged writes may be on its disk alone; they are lost for good
+    #[arg(long)]
+    pub(crate) accept_loss: bool,
 }
 
 /// `rumormill store status`.

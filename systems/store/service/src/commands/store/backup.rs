@@ -9,7 +9,7 @@ use rumormill_cli::{CommandResult, Exit, Failure, output, token};
 use rumormill_net::OfflineDisk;
 use rumormill_service::backup;
 use rumormill_store_protocol::apps::Bundle;
-use rumormill_store_protocol::{Application as _, restored_disk};
+use rumormill_store_protocol::{Ack, Application as _, restored_disk};
 use serde_json::json;
 
 use super::args::{BackupArgs, RestoreArgs};
@@ -17,7 +17,7 @@ use super::create::{any, lay_out};
 use super::ports::Ports;
 use super::server::Server;
 use crate::admin::{BACKUP_KIND, BackupHeader};
-use crate::{CLUSTER_FILE, Cluster, DISK_FORMAT, MAX_PLACES};
+use crate::{CLUSTER_FILE, Cluster, DISK_FORMAT, MAX_PLACES, Settings};
 
 /// Downloads a backup, and replaces the destination file only after verifying the download.
 pub(super) fn backup(args: &BackupArgs) -> CommandResult {
@@ -41,12 +41,18 @@ pub(super) fn backup(args: &BackupArgs) -> CommandResult {
 pub(super) fn restore(args: &RestoreArgs) -> CommandResult {
     let (header, parts) = read(&args.file).with_context(|| args.file.display().to_string()).map_err(Failure::Input)?;
     let replicas = args.replicas.unwrap_or(header.replicas);
+    let settings = Settings { ack: restored_ack(header.settings.ack, replicas), ..header.settings };
+    let makes_token = token::current().is_none() && header.has_token != Some(false);
     let filled = backup::restore_into(&args.dir, |folder| {
+        if let Some(given) = token::current() {
+            rumormill_fs::token::save(folder, given)?;
+        } else if makes_token {
+            rumormill_fs::token::save(folder, &token::generate()?)?;
+        }
         let counts = [replicas, header.front_ends, 0];
-        let cluster = lay_out(folder, counts, [any(); 2], header.settings, &mut Ports::new())?;
+        let cluster = lay_out(folder, counts, [any(); 2], settings, &mut Ports::new())?;
         cluster.write(&folder.join(CLUSTER_FILE))?;
-        Cluster::read(&folder.join(CLUSTER_FILE))
-            .context("the backup's settings do not fit; choose other --replicas")?;
+        Cluster::read(&folder.join(CLUSTER_FILE)).context("the backup's settings are invalid")?;
         let records = restored_disk(cluster.replicas.iter().map(|place| place.key.id()).collect(), header.time, parts);
         for place in &cluster.replicas {
             let disk = OfflineDisk::open(&folder.join(&place.folder), DISK_FORMAT)?;
@@ -55,7 +61,11 @@ pub(super) fn restore(args: &RestoreArgs) -> CommandResult {
         anyhow::Ok(())
     });
     filled.map_err(Failure::Input)?;
-    token::protect_restored(&args.dir)?;
+    if makes_token {
+        let had = if header.has_token.is_some() { "had" } else { "may have had" };
+        let file = args.dir.join(rumormill_fs::token::FILE);
+        output::note(&format!("the original {had} a token, so clients must send the new one in {}", file.display()));
+    }
     if args.json.json {
         output::json(&json!({ "dir": args.dir, "replicas": replicas }));
     } else {
@@ -66,6 +76,15 @@ pub(super) fn restore(args: &RestoreArgs) -> CommandResult {
         ));
     }
     Ok(Exit::Success)
+}
+
+/// Returns the acknowledgement level of a restored store: the default for its size, or more if the original had more
+/// and the replicas suffice.
+fn restored_ack(original: Ack, replicas: u32) -> Ack {
+    match original {
+        Ack::Replicas(others) if replicas > 1 => Ack::Replicas(others.min(replicas - 1)),
+        _ => Ack::for_replicas(replicas),
+    }
 }
 
 type Parts = Vec<(Vec<u8>, Vec<u8>)>;

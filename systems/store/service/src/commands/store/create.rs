@@ -1,13 +1,15 @@
 //! Creates a store's folder: the cluster file, and a subfolder with a key for each replica and front end.
 
+use std::fs::{self, Permissions};
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::time::Duration;
 
 use crate::{CLUSTER_FILE, Cluster, DISK_FORMAT, Place, Settings};
 use anyhow::{Context as _, bail};
-use rumormill_net::Identity;
+use rumormill_net::{Identity, PeerKey};
 use rumormill_store_protocol::Ack;
 
 use super::args::{Lease, UpArgs};
@@ -41,7 +43,8 @@ fn resume(file: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Clust
             file.display(),
         );
     }
-    cluster.settings = settings(args, cluster.settings, existing[0])?;
+    // The spares count, because they may have been added.
+    cluster.settings = settings(args, cluster.settings, existing[0] + existing[2])?;
     apply_client_addresses(&mut cluster, args)?;
     for place in [&cluster.replicas, &cluster.front_ends, &cluster.spares].into_iter().flatten() {
         [Some(place.address), place.http, place.redis].into_iter().flatten().for_each(|address| ports.keep(address));
@@ -72,7 +75,7 @@ fn apply_client_addresses(cluster: &mut Cluster, args: &UpArgs) -> anyhow::Resul
         }
     }
     for front_end in &cluster.front_ends {
-        for address in [front_end.http, front_end.redis].into_iter().flatten() {
+        for address in front_end.client_addresses() {
             let number = front_end.number;
             can_listen(address, "the address")
                 .with_context(|| format!("front end {number} cannot listen; is this store running already?"))?;
@@ -118,7 +121,12 @@ pub(super) fn check(settings: &Settings, replicas: u32) -> anyhow::Result<()> {
 
 fn create(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
     let count = args.replicas.unwrap_or(REPLICAS);
-    let settings = settings(args, Settings::default(), count)?;
+    let mut defaults = Settings::for_replicas(count);
+    // The movie servers take a rating while one replica is up, as those of the original project do.
+    if args.sample || args.data.is_some() {
+        defaults.ack = Ack::Fsync;
+    }
+    let settings = settings(args, defaults, count)?;
     for (wanted, option) in [(args.http, "--http"), (args.redis, "--redis")] {
         can_listen(wanted, option)?;
         ports.keep(wanted);
@@ -136,8 +144,7 @@ pub(super) fn lay_out(
     ports: &mut Ports,
 ) -> anyhow::Result<Cluster> {
     let place = |number: u32, name: String, ports: &mut Ports| -> anyhow::Result<Place> {
-        let own = folder.join(&name);
-        let key = Identity::load_or_create(&own)?.key();
+        let key = create_node_folder(&folder.join(&name))?;
         Ok(Place { number, key, address: ports.choose(any())?, folder: name.into(), http: None, redis: None })
     };
     let replicas = (1..=count).map(|number| place(number, format!("replica-{number}"), ports));
@@ -155,6 +162,14 @@ pub(super) fn lay_out(
     let spares =
         spares.map(|number| place(number, format!("replica-{number}"), ports)).collect::<anyhow::Result<_>>()?;
     Ok(Cluster { replicas, front_ends, spares, settings, founded: false, disk_format: DISK_FORMAT })
+}
+
+/// Creates a node's folder and returns its key. Other users cannot open the folder, which would bypass the token.
+pub(super) fn create_node_folder(folder: &Path) -> anyhow::Result<PeerKey> {
+    let key = Identity::load_or_create(folder)?.key();
+    fs::set_permissions(folder, Permissions::from_mode(0o700))
+        .with_context(|| format!("cannot make {} private", folder.display()))?;
+    Ok(key)
 }
 
 pub(super) fn any() -> SocketAddr {

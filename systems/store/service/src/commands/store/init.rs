@@ -5,8 +5,6 @@ use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
 use rumormill_cli::{CommandResult, Exit, Failure, output, token};
-use rumormill_net::Identity;
-use rumormill_store_protocol::Ack;
 use serde_json::json;
 
 use super::args::InitArgs;
@@ -17,6 +15,8 @@ type Host<'a> = (&'a str, IpAddr);
 
 pub(super) fn init(args: &InitArgs) -> CommandResult {
     let hosts = resolve(args).map_err(Failure::Input)?;
+    // Nothing listens yet, so this only refuses `--open` together with a token.
+    token::protect_listeners(None, &[], args.open.open)?;
     if args.dir.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
         return Err(Failure::Input(anyhow::anyhow!("{} is not empty; choose a new folder", args.dir.display())));
     }
@@ -42,8 +42,12 @@ pub(super) fn init(args: &InitArgs) -> CommandResult {
             None => format!("{}: spare {number}", dir.display()),
         });
     }
-    output::line("\nmove each folder to its host, and run there: rumormill store serve --dir FOLDER");
-    output::line("clients need the token in the file `token` of any of them");
+    let next = "\nmove each folder to its host, and run there: rumormill store serve --dir FOLDER";
+    if args.open.open {
+        output::line(&format!("{next} --open"));
+    } else {
+        output::line(&format!("{next}\nclients need the token in the file `token` of any of them"));
+    }
     Ok(Exit::Success)
 }
 
@@ -86,7 +90,7 @@ fn create(folder: &Path, hosts: &[Host<'_>], args: &InitArgs) -> anyhow::Result<
     let mut places = |hosts: &[Host<'_>], role: &str, port: u16| {
         let place = |((host, ip), number): (&Host<'_>, u32)| {
             let name = format!("{role}-{number}");
-            let key = Identity::load_or_create(&folder.join(host).join(&name))?.key();
+            let key = super::create::create_node_folder(&folder.join(host).join(&name))?;
             Ok(Place { number, key, address: (*ip, port).into(), folder: name.into(), http: None, redis: None })
         };
         hosts.iter().zip(&mut numbers).map(place).collect::<anyhow::Result<Vec<Place>>>()
@@ -98,16 +102,17 @@ fn create(folder: &Path, hosts: &[Host<'_>], args: &InitArgs) -> anyhow::Result<
         [place.http, place.redis] =
             [args.http_port, args.redis_port].map(|port| Some((place.address.ip(), port).into()));
     }
-    // With only two replicas, the ack level `f+1` would block all writes while one is down.
-    let ack = args.ack.unwrap_or(if members.len() > 2 { Ack::Replicas(1) } else { Ack::Fsync });
+    let defaults = Settings::for_replicas(members.len() as u32);
     let lease_ms = args.lease.and_then(|lease| lease.0).map(|lease| lease.as_millis() as u64);
-    let settings = Settings { ack, lease_ms, ..Settings::default() };
+    let settings = Settings { ack: args.ack.unwrap_or(defaults.ack), lease_ms, ..defaults };
     super::create::check(&settings, members.len() as u32)?;
     let cluster = Cluster { replicas, front_ends, spares, settings, founded: false, disk_format: DISK_FORMAT };
     let token = token::current().map_or_else(token::generate, |given| Ok(given.into()))?;
     for (host, _) in hosts {
         cluster.write(&folder.join(host).join(CLUSTER_FILE))?;
-        rumormill_fs::token::save(&folder.join(host), &token)?;
+        if !args.open.open {
+            rumormill_fs::token::save(&folder.join(host), &token)?;
+        }
     }
     Ok(())
 }

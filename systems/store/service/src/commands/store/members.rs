@@ -19,7 +19,7 @@ const PROGRESS_NOTE_AFTER: Duration = Duration::from_secs(2);
 pub(super) enum Verb {
     Add,
     Remove,
-    Evict,
+    Evict { accept_loss: bool },
 }
 
 impl Verb {
@@ -27,7 +27,7 @@ impl Verb {
         match self {
             Self::Add => json!({ "member": true }),
             Self::Remove => json!({ "member": false }),
-            Self::Evict => json!({ "member": false, "dead": true }),
+            Self::Evict { accept_loss } => json!({ "member": false, "dead": true, "accept_loss": accept_loss }),
         }
     }
 
@@ -35,7 +35,7 @@ impl Verb {
         match self {
             Self::Add => format!("adding replica {number}: it receives a snapshot from the others"),
             Self::Remove => format!("removing replica {number}: it hands its updates to the others"),
-            Self::Evict => {
+            Self::Evict { .. } => {
                 format!("evicting replica {number}: the others wait until it is safe to continue without it")
             }
         }
@@ -45,7 +45,7 @@ impl Verb {
         match self {
             Self::Add => format!("replica {number} is a member"),
             Self::Remove => format!("replica {number} is no longer a member"),
-            Self::Evict => format!("replica {number} is evicted"),
+            Self::Evict { .. } => format!("replica {number} is evicted"),
         }
     }
 }

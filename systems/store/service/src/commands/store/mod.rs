@@ -23,7 +23,7 @@ pub(super) fn store(command: &StoreCommand) -> CommandResult {
         StoreCommand::Serve(args) => serve::serve(args),
         StoreCommand::Add(args) => members::change(Verb::Add, args),
         StoreCommand::Remove(args) => members::change(Verb::Remove, args),
-        StoreCommand::Evict(args) => members::change(Verb::Evict, args),
+        StoreCommand::Evict(args) => members::change(Verb::Evict { accept_loss: args.accept_loss }, &args.change),
         StoreCommand::Status(args) => members::status(args),
         StoreCommand::Backup(args) => backup::backup(args),
         StoreCommand::Restore(args) => backup::restore(args),

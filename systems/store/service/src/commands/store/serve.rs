@@ -1,5 +1,6 @@
 //! `rumormill store serve`, `replica` and `frontend`: run one process of a store.
 
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use crate::replica::OnDamage;
@@ -24,7 +25,8 @@ pub(super) fn serve(args: &ServeArgs) -> CommandResult {
         let advice = "name one host's folder from `store init`, or run a whole store with `store up`";
         return Err(Failure::Input(anyhow!("{dir} does not hold exactly one replica; {advice}")));
     };
-    let one = OneArgs { cluster: file, number, found: !cluster.founded, keep_damaged: false, parent: None };
+    let found = !cluster.founded;
+    let one = OneArgs { cluster: file, number, found, keep_damaged: false, parent: None, open: args.open };
     run(&one, (Some(number), &front_ends), &|cluster| {
         if one.found { Cluster { founded: true, ..cluster.clone() }.write(&one.cluster) } else { Ok(()) }
     })
@@ -48,10 +50,11 @@ fn run(args: &OneArgs, node_numbers: (Option<u32>, &[u32]), on_start: OnStart<'_
     }
     let cluster = Cluster::read(&args.cluster).map_err(Failure::input)?;
     let folder = args.cluster.parent().map_or_else(|| PathBuf::from("."), Path::to_path_buf);
-    // If `store up` started this process, it has already saved the token and warned about exposed ports.
+    // If `store up` started this process, it has already saved the token.
     if args.parent.is_none() {
-        token::protect(&folder)?;
-        super::up::warn_if_exposed(cluster.front_ends.iter().filter(|place| node_numbers.1.contains(&place.number)));
+        let front_ends = cluster.front_ends.iter().filter(|place| node_numbers.1.contains(&place.number));
+        let addresses: Vec<SocketAddr> = front_ends.flat_map(Place::client_addresses).collect();
+        token::protect_listeners(Some(&folder), &addresses, args.open.open)?;
     }
     // Use a single thread, because a second would only add cross-thread hand-offs. Avoid `LocalSet`, whose tasks need a
     // system call to wake each other.
@@ -73,7 +76,7 @@ async fn run_nodes(
     on_start: OnStart<'_>,
 ) -> Result<(), ServeError> {
     let on_damage = if args.keep_damaged { OnDamage::Refuse } else { OnDamage::Recover };
-    let process = Process::start_with(cluster, folder, node_numbers, (args.found, on_damage)).await?;
+    let process = Process::start_with(cluster, folder, node_numbers, (args.found, on_damage), args.open.open).await?;
     on_start(cluster)?;
     process.ready().iter().for_each(output::json_line);
     tokio::select! {

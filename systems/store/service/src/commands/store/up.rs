@@ -1,5 +1,6 @@
 //! `rumormill store up`: runs a whole store on this machine.
 
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -48,17 +49,9 @@ pub(super) fn up(args: &UpArgs) -> CommandResult {
     })?;
     let mut ports = Ports::new();
     let cluster = create::open(&folder, args, &mut ports).map_err(Failure::Input)?;
-    token::protect(&folder)?;
-    warn_if_exposed(&cluster.front_ends);
+    let addresses: Vec<SocketAddr> = cluster.front_ends.iter().flat_map(Place::client_addresses).collect();
+    token::protect_listeners(Some(&folder), &addresses, args.open.open)?;
     LocalSet::new().block_on(&runtime()?, supervise(args, cluster, &folder, import))
-}
-
-/// Warns about each front-end address that other machines can reach without a token.
-pub(super) fn warn_if_exposed<'a>(front_ends: impl IntoIterator<Item = &'a Place>) {
-    for Place { http, redis, .. } in front_ends {
-        http.iter().for_each(|&at| token::warn_if_exposed(at, "read and write all data, and add and evict replicas"));
-        redis.iter().for_each(|&at| token::warn_if_exposed(at, "read and write all data"));
-    }
 }
 
 fn import(args: &UpArgs) -> Result<Option<Import>, Failure> {
@@ -73,7 +66,8 @@ fn import(args: &UpArgs) -> Result<Option<Import>, Failure> {
 async fn supervise(args: &UpArgs, mut cluster: Cluster, folder: &Path, import: Option<Import>) -> CommandResult {
     let (file, replicas) = (folder.join(CLUSTER_FILE), cluster.replicas.len() as u32);
     let program = std::env::current_exe().map_err(Failure::run)?;
-    let spec = LaunchSpec { program, cluster_file: file.clone(), founding: !cluster.founded, apart: args.apart };
+    let founding = !cluster.founded;
+    let spec = LaunchSpec { program, cluster_file: file.clone(), founding, apart: args.apart, open: args.open.open };
     let shutdown = shutdown_signal();
     let supervisor = tokio::select! {
         supervisor = Supervisor::start(spec, &cluster, Arc::new(output::note)) => supervisor.map_err(Failure::run)?,
