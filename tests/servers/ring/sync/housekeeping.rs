@@ -114,29 +114,70 @@ fn trash_keeps_files_restorable_within_retention_limits() {
     assert_eq!(setup.trashed("b"), ["plan.txt"]);
     fs::remove_file(setup.at("a/stays")).unwrap();
     setup.sync("a");
-    setup.once("b", &["--trash-size=10"]).expect(0);
-    assert_eq!(setup.trashed("b"), ["stays"]);
+    setup.once("b", &["--trash-size=11"]).expect(0);
+    assert_eq!(setup.trashed("b"), ["plan.txt", "stays"]);
     setup.once("b", &["--trash-for=1ms"]).expect(0);
     assert!(setup.trashed("b").is_empty());
 }
 
 #[test]
-fn sync_purges_trash_when_disk_is_full() {
+fn a_full_trash_holds_changes_back_and_drops_no_file() {
+    let setup = Setup::new();
+    for path in ["first", "dir/second", "edited", "too large for it"] {
+        setup.write(format!("a/{path}"), path);
+    }
+    setup.sync("a b");
+    setup.shell("rm a/first");
+    setup.sync("a b");
+    setup.shell("rm -r a/dir a/too*; echo -n edit >a/edited; echo -n new >a/new; echo -n own >b/own");
+    setup.sync("a");
+    for _ in 0..2 {
+        let output = setup.once("b", &["--trash-size=10"]).expect(1);
+        let output = output.expect_stderr(&["2 files", "the trash is full", "ring trash empty", "--trash-for 0s"]);
+        assert_eq!(output.json()["held_for_trash"], 3);
+    }
+    assert_eq!(setup.trashed("b"), ["first"]);
+    assert_eq!(setup.texts("b"), ["dir/second", "edited", "new", "own", "too large for it"]);
+    setup.sync("a");
+    assert_eq!(setup.texts("a"), ["edit", "new", "own"]);
+
+    setup.trash("empty b --at 1999").expect(0);
+    assert_eq!(setup.trash("empty b").expect(0).json()["files"][0]["path"], "first");
+    assert_eq!(setup.once("b", &["--trash-size=10"]).expect(1).json()["held_for_trash"], 2);
+    assert_eq!(setup.trashed("b"), ["dir/second"]);
+    setup.once("b", &["--trash-size=10", "--trash-for=0s"]).expect(0);
+    setup.assert_equal("a", "b");
+    assert!(setup.trashed("b").is_empty());
+}
+
+#[test]
+fn a_full_disk_drops_no_file_from_the_trash() {
     let setup = Setup::new();
     let folder = setup.at("b");
     let disk = SmallDisk::mount(&folder, "1m");
-    (1..=3).for_each(|number| setup.write(format!("a/{number}"), random(200_000 + 8 * number)));
+    for number in 1..=3 {
+        setup.write(format!("a/{number}"), random(200_000 + 8 * number));
+    }
     setup.write("a/.ringignore", "ballast");
     setup.sync("a b");
-    fs::remove_file(setup.at("a/1")).unwrap();
-    disk.while_full(|| setup.sync("a b"));
-    fs::remove_file(setup.at("a/2")).unwrap();
+    setup.shell("rm a/1");
     setup.sync("a b");
-    assert_eq!(setup.trashed("b"), ["2"]);
-    setup.write("a/4", random(700_000));
+    setup.shell("rm a/2");
+    setup.sync("a");
+    disk.while_full(|| setup.once("b", &[]).expect(1).expect_stderr(&["ring trash empty"]));
+    assert!(setup.trashed("b") == ["1"] && setup.at("b/2").exists());
+
+    setup.write("a/3", random(500_000));
+    setup.write("a/large", random(600_000));
+    setup.write("a/small", "fits");
+    setup.sync("a");
+    setup.once("b", &[]).expect(1).expect_stderr(&["\"3\", is held back: the disk is nearly full", "do not fit"]);
+    assert!(setup.trashed("b") == ["1", "2"] && setup.at("b/small").exists());
+    setup.shell("rm a/large");
+    setup.trash("empty b").expect(0);
     setup.sync("a b");
     setup.assert_equal("a", "b");
-    assert!(setup.trashed("b").is_empty());
+    assert_eq!(setup.trashed("b"), ["3"]);
 }
 
 #[test]

@@ -15,13 +15,14 @@ pub(super) const RESCUE_ATTEMPTS: usize = 100;
 const ORIGINS_MAX: usize = 16;
 
 impl Round<'_> {
-    pub(super) fn apply(&mut self, changes: &Changes) -> Result<(), String> {
+    pub(super) fn apply(&mut self, mut changes: Changes) -> Result<(), String> {
         let writes = changes.iter().filter(|(path, change)| !self.scanned(path).is_like(change.entry.item));
         self.state.pending = writes.map(|(path, change)| (path.clone(), change.entry.clone())).collect();
-        self.announce_origins(changes);
+        self.announce_origins(&changes);
+        self.hold_for_trash(&mut changes);
         if !self.state.pending.is_empty() && self.commit().is_err() {
             // The disk may be full, so apply deletions first. If one is interrupted, the next scan simply repeats it.
-            for (path, change) in changes {
+            for (path, change) in &changes {
                 if change.entry.item == Item::Deleted && self.scanned(path).content().is_some() {
                     self.apply_one(path, change)?;
                 }
@@ -70,6 +71,24 @@ impl Round<'_> {
         }
         self.state.pending.clear();
         if self.is_dirty || !changes.is_empty() { self.commit() } else { Ok(()) }
+    }
+
+    /// Withdraws the changes that would delete or replace a file for which the trash has no room.
+    fn hold_for_trash(&mut self, changes: &mut Changes) {
+        let mut held = Vec::new();
+        for (path, change) in changes.iter() {
+            let (Some(old), new) = (self.scanned(path).content(), change.entry.content()) else { continue };
+            if new != Some(old)
+                && let Err(why) = self.folder.reserve_trash(old.size, new.map_or(0, |new| new.size))
+            {
+                held.push((path.clone(), why));
+            }
+        }
+        for (path, why) in held {
+            changes.remove(&path);
+            self.state.pending.remove(&path);
+            self.report.held_for_trash.entry(why).or_default().push(path);
+        }
     }
 
     /// Tells the folder which existing files each new file derives from: the original of a conflict copy, or the source

@@ -84,6 +84,12 @@ pub trait Folder {
     fn exchange(&mut self, path: &[u8]) -> Result<(), String>;
     /// Deletes the file in a path's staging slot.
     fn discard(&mut self, path: &[u8]) -> Result<(), String>;
+    /// Reserves room in the trash for a file of `old` bytes, whose replacement has `new` bytes. An error holds the
+    /// deletion or replacement back until a later round.
+    fn reserve_trash(&mut self, old: u64, new: u64) -> Result<(), String> {
+        let _ = (old, new);
+        Ok(())
+    }
     /// Removes a deleted or replaced file from its staging slot, keeping it recoverable if possible.
     fn trash(&mut self, path: &[u8]) -> Result<(), String> {
         self.discard(path)
@@ -129,6 +135,8 @@ pub struct Report {
     pub conflicts: Vec<Path>,
     /// The number of missing files whose deletion awaits confirmation.
     pub held: usize,
+    /// The files whose deletion or replacement waits for room in the trash, by reason.
+    pub held_for_trash: BTreeMap<String, Vec<Path>>,
     /// The paths that could not be synchronized, and why. The next round retries them.
     pub problems: Vec<(Path, String)>,
 }
@@ -232,7 +240,7 @@ impl State {
         };
         round.scan(indexes, on_mass_deletion)?;
         let changes = round.merge(indexes, on_mass_deletion);
-        round.apply(&changes)?;
+        round.apply(changes)?;
         let is_held_file = |path: &&Path| round.state.index.get(*path).and_then(Entry::content).is_some();
         Ok(Report { held: round.state.held.iter().filter(is_held_file).count(), ..round.report })
     }

@@ -73,13 +73,13 @@ Examples:
     #[command(after_help = "\
 Run it on each device with the same name. Of two concurrent edits, one becomes a conflict copy.
 Paths that match .ringignore are left out. With --once, the exit code is 1 if a path failed or a
-mass deletion is held back.
+change is held back.
 Examples:
   rumormill ring sync notes
   rumormill ring sync Documents --name work --once --json")]
     Sync(super::sync::SyncArgs),
 
-    /// List or restore the files that sync has deleted or replaced on this device
+    /// List, restore or remove the files that sync has deleted or replaced on this device
     #[command(
         subcommand,
         after_help = "\

@@ -12,6 +12,7 @@ use rumormill_dht_protocol::sync::{Content, Download, Item, Place};
 
 use super::folder::{RealFolder, open, rename_new};
 use super::transfer::{Source, Unavailable, malformed, write_chunk};
+use super::trash::MAKE_ROOM;
 use super::tree::Node;
 use crate::commands::client::ClientError;
 use crate::ring::Id;
@@ -25,8 +26,6 @@ pub(super) fn all(folder: &mut RealFolder, downloads: &[Download<'_>]) -> Result
     let is_on_ring = |download: &&Download<'_>| download.similar.is_none_or(|similar| similar == download.path);
     let roots = downloads.iter().filter(is_on_ring).filter_map(|download| download.file.content()).map(Node::from);
     let small = folder.blocks.get(roots.filter(|root| !root.is_listing))?;
-    // Free disk space, with one page of overhead per file. Ignore a failure, because some files may still fit.
-    _ = folder.metadata.trash.make_room(small.values().map(|data| data.len() as u64 + 4096).sum());
     let each = downloads.iter().map(|download| match one(folder, download, &small) {
         Err(ClientError::Here(error)) => {
             let content = download.file.content().filter(|_| error.is::<Unavailable>());
@@ -75,8 +74,9 @@ fn assemble(
     mut part: &File,
 ) -> Result<(), ClientError> {
     let rest = content.size.saturating_sub(part.metadata().map_err(here)?.len());
-    if !folder.metadata.trash.make_room(rest).map_err(here)? {
-        return Err(anyhow!("its {} do not fit on the disk", output::bytes(content.size)).into());
+    let (free, _) = folder.metadata.trash.space().map_err(here)?;
+    if rest > free {
+        return Err(anyhow!("its {} do not fit on the disk; {MAKE_ROOM}", output::bytes(content.size)).into());
     }
     let chunks = folder.blocks.chunks(content.into(), content.size, similar.map(|similar| &similar.tree))?;
     if length(&chunks) != content.size {

@@ -20,6 +20,7 @@ use super::download;
 use super::metadata::{Metadata, nanos};
 use super::rules::Rules;
 use super::transfer::{Blocks, Source};
+use super::trash::{Limits, MAKE_ROOM, Room};
 use super::tree::Tree;
 use crate::ring::Id;
 
@@ -41,8 +42,10 @@ pub(super) struct RealFolder {
     /// The hashes of the files that this round could not download because the ring lacks a block.
     pub unavailable: BTreeSet<Id>,
     /// The start time of this round.
-    pub began: SystemTime,
-    pub has_trashed: bool,
+    began: SystemTime,
+    pub trash_limits: Limits,
+    /// The room in the trash, once this round has needed some.
+    trash_room: Option<Room>,
     /// The inherited permission mask of each path to be created.
     allowed_modes: BTreeMap<Path, u32>,
 }
@@ -85,11 +88,14 @@ fn parents(path: &[u8]) -> impl Iterator<Item = &[u8]> {
 }
 
 fn failed(what: &'static str) -> impl Fn(io::Error) -> String {
-    move |error| format!("cannot {what}: {error}")
+    move |error| match error.kind() {
+        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => format!("cannot {what}: {error}; {MAKE_ROOM}"),
+        _ => format!("cannot {what}: {error}"),
+    }
 }
 
 impl RealFolder {
-    pub fn new(root: PathBuf, metadata: Metadata, blocks: Blocks) -> Self {
+    pub fn new(root: PathBuf, metadata: Metadata, blocks: Blocks, trash_limits: Limits) -> Self {
         Self {
             root,
             metadata,
@@ -100,7 +106,8 @@ impl RealFolder {
             rules: Rules::default(),
             unavailable: BTreeSet::new(),
             began: SystemTime::now(),
-            has_trashed: false,
+            trash_limits,
+            trash_room: None,
             allowed_modes: BTreeMap::new(),
         }
     }
@@ -173,7 +180,7 @@ impl RealFolder {
     fn scan(&mut self) -> anyhow::Result<(i64, BTreeMap<Path, Found>)> {
         self.metadata.check()?;
         self.rules = Rules::read(&self.root)?;
-        (self.began, self.has_trashed) = (SystemTime::now(), false);
+        (self.began, self.trash_room) = (SystemTime::now(), None);
         self.unavailable.clear();
         self.trees.clear();
         self.warnings.clear();
@@ -241,8 +248,21 @@ impl Folder for RealFolder {
         fs::remove_file(self.at(Place::Slot(path))).map_err(failed("delete a replaced file"))
     }
 
+    fn reserve_trash(&mut self, old: u64, new: u64) -> Result<(), String> {
+        if self.trash_limits.age.is_zero() {
+            return Ok(());
+        }
+        let room = match self.trash_room.take() {
+            Some(room) => room,
+            None => self.metadata.trash.prune(self.trash_limits).map_err(failed("prune the trash"))?,
+        };
+        self.trash_room.insert(room).take(old, new)
+    }
+
     fn trash(&mut self, path: &[u8]) -> Result<(), String> {
-        self.has_trashed = true;
+        if self.trash_limits.age.is_zero() {
+            return self.discard(path);
+        }
         let moved = self.metadata.trash.put(&self.at(Place::Slot(path)), OsStr::from_bytes(path).as_ref(), self.began);
         moved.map_err(failed("move a file to the trash"))
     }
@@ -269,8 +289,8 @@ impl Folder for RealFolder {
     }
 
     fn create_directory(&mut self, path: &[u8]) -> Result<(), String> {
-        let create = || fs::DirBuilder::new().mode(self.allowed_mode(path)).create(self.at(Place::Folder(path)));
-        self.metadata.trash.with_room(create).map_err(failed("create it"))
+        let created = fs::DirBuilder::new().mode(self.allowed_mode(path)).create(self.at(Place::Folder(path)));
+        created.map_err(failed("create it"))
     }
 
     fn remove_directory(&mut self, path: &[u8]) -> Result<bool, String> {

@@ -130,7 +130,7 @@ impl Metadata {
         let stored = Stored { name: self.name.clone(), identity: self.identity, state };
         let body = postcard::to_stdvec(&stored).map_err(io::Error::other)?;
         let bytes = [HEADER, &Id::of(&body).to_bytes(), &body].concat();
-        self.trash.with_room(|| rumormill_fs::replace(&self.directory.join("state"), &bytes))
+        rumormill_fs::replace(&self.directory.join("state"), &bytes)
     }
 
     /// Whether the ring is known to have all of this device's published content.

@@ -39,10 +39,8 @@ use watcher::Watcher;
 const POLL_EVERY: Duration = Duration::from_millis(500);
 /// The delay before retrying a path that failed to synchronize.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
-/// The interval for pruning the trash when no files have been added to it.
+/// The interval for deleting the files whose time in the trash is over.
 const PRUNE_EVERY: Duration = Duration::from_secs(3600);
-/// The upper bound on the free disk space, in bytes, that pruning the trash tries to maintain.
-const FREE_BYTES: u64 = 1 << 30;
 
 /// `rumormill ring sync`.
 #[derive(Args, Clone, Debug)]
@@ -65,10 +63,10 @@ pub(crate) struct SyncArgs {
     /// Undo a mass deletion that was held back
     #[arg(long, conflicts_with = "confirm_deletions")]
     restore_deleted: bool,
-    /// How long the trash keeps a file that was deleted or replaced here
+    /// How long the trash keeps a file that was deleted or replaced here; 0s keeps none
     #[arg(long, value_name = "DURATION", default_value = "30d", value_parser = humantime::parse_duration)]
     trash_for: Duration,
-    /// The most that the trash holds; the oldest files go first
+    /// The most that the trash holds; beyond that, deletions and replacements are held back
     #[arg(long, value_name = "SIZE", default_value = "10GB")]
     trash_size: ByteSize,
     #[command(flatten)]
@@ -81,7 +79,6 @@ struct Device {
     /// `None` after a failed round, until the state is reloaded from disk.
     state: Option<State>,
     on_mass_deletion: MassDeletion,
-    trash_limits: (Duration, u64),
     pruned_at: Option<Instant>,
     /// The last round's warnings, kept to avoid printing them again.
     warnings: BTreeSet<String>,
@@ -103,23 +100,24 @@ pub(super) fn sync(args: &SyncArgs) -> CommandResult {
         ));
     }
     let watcher = (!args.once).then(|| Watcher::new(&root));
+    let trash_limits = trash::Limits { age: args.trash_for, bytes: args.trash_size.as_u64() };
     let mut device = Device {
         remote: Remote::new(&metadata.name),
-        folder: RealFolder::new(root, metadata, blocks),
+        folder: RealFolder::new(root, metadata, blocks, trash_limits),
         state: Some(state),
         on_mass_deletion: match (args.confirm_deletions, args.restore_deleted) {
             (true, _) => MassDeletion::Confirm,
             (_, true) => MassDeletion::Restore,
             _ => MassDeletion::Hold,
         },
-        trash_limits: (args.trash_for, args.trash_size.as_u64()),
         pruned_at: None,
         warnings: BTreeSet::new(),
     };
     let Some(watcher) = watcher else {
         let report = device.round().map_err(Failure::Run)?;
         device.print_report(args, &report);
-        return Ok(if report.problems.is_empty() && report.held == 0 { Exit::Success } else { Exit::Failed });
+        let is_complete = report.problems.is_empty() && report.held == 0 && report.held_for_trash.is_empty();
+        return Ok(if is_complete { Exit::Success } else { Exit::Failed });
     };
     // No signal handler is needed: a round can be stopped at any point.
     let (mut last_round, mut pause) = (Instant::now(), Duration::ZERO);
@@ -157,6 +155,10 @@ impl Device {
     }
 
     fn round(&mut self) -> anyhow::Result<Report> {
+        if self.pruned_at.is_none_or(|pruned| pruned.elapsed() >= PRUNE_EVERY) {
+            self.pruned_at = Some(Instant::now());
+            self.folder.metadata.trash.prune(self.folder.trash_limits).context("cannot prune the trash")?;
+        }
         let mut state = self.state.take().map_or_else(|| self.folder.metadata.load(), Ok)?;
         // Hold off garbage collection, so that content in the current indexes survives until this device publishes.
         let mut _upload = self.folder.blocks.client.begin_upload()?;
@@ -171,7 +173,6 @@ impl Device {
         if report.problems.is_empty() {
             self.folder.clean_up()?;
         }
-        self.prune_trash()?;
         // The round may have downloaded new ignore rules. Reload them so that excluded paths are not uploaded.
         self.folder.rules = Rules::read(&self.folder.root)?;
         for attempt in 1.. {
@@ -202,26 +203,6 @@ impl Device {
         Ok(report)
     }
 
-    /// Prunes the trash to its age and size limits. Prunes further if the free disk space is below both 1 % of the disk
-    /// and [`FREE_BYTES`].
-    fn prune_trash(&mut self) -> std::io::Result<()> {
-        let (trash, (age, size)) = (&self.folder.metadata.trash, self.trash_limits);
-        let (free, disk) = trash.space()?;
-        let lacking = (disk / 100).min(FREE_BYTES).saturating_sub(free);
-        if !self.folder.has_trashed && lacking == 0 && self.pruned_at.is_some_and(|it| it.elapsed() < PRUNE_EVERY) {
-            return Ok(());
-        }
-        self.pruned_at = Some(Instant::now());
-        let used = if lacking > 0 { trash.list()?.iter().map(|file| file.size).sum() } else { u64::MAX };
-        let dropped =
-            trash.prune(age, size.min(used.saturating_sub(lacking)), self.folder.began - Duration::from_millis(1))?;
-        if dropped > 0 && size > 0 {
-            let files = output::plural(dropped as u64, "deleted or replaced file");
-            output::warning(&format!("the trash has no room for {files}; see --trash-size, and the disk's free space"));
-        }
-        Ok(())
-    }
-
     fn warn(&mut self, warnings: BTreeSet<String>) {
         warnings.difference(&self.warnings).for_each(|warning| output::warning(warning));
         self.warnings = warnings;
@@ -237,7 +218,12 @@ impl Device {
                 output::plural(report.held as u64, "file")
             )
         });
-        self.warn(skipped.chain(failed).chain(held).collect());
+        let mut warnings: BTreeSet<String> = skipped.chain(failed).chain(held).collect();
+        for (why, paths) in &report.held_for_trash {
+            let (files, first) = (output::plural(paths.len() as u64, "file"), shown(&paths[0]));
+            warnings.insert(format!("the deletion or replacement of {files}, such as {first}, is held back: {why}"));
+        }
+        self.warn(warnings);
 
         if !args.once && report.local + report.applied == 0 {
             return;
@@ -252,6 +238,7 @@ impl Device {
                 "remote_changes": report.applied,
                 "conflicts": report.conflicts.iter().map(text).collect::<Vec<_>>(),
                 "held_deletions": report.held,
+                "held_for_trash": report.held_for_trash.values().map(Vec::len).sum::<usize>(),
                 "problems": problems.collect::<Vec<_>>(),
                 "bytes_sent": traffic.sent,
                 "bytes_received": traffic.received,

@@ -1,4 +1,6 @@
 //! The trash: files that sync deleted or replaced on this device, under `trash/TIME/PATH` in the hidden directory.
+//!
+//! Only its age or the user removes a file. Without room for another one, sync holds the change back.
 
 use std::ffi::OsStr;
 use std::fs::{self, DirBuilder};
@@ -7,12 +9,54 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use rumormill_cli::output;
 use rumormill_dht_protocol::sync::METADATA;
 
 use super::folder::rename_new;
 
 /// The maximum number of names tried for a restored file whose path is taken.
 const RESTORE_ATTEMPTS: u32 = 1000;
+/// The trash stops growing when less than these bytes and less than 1 % of the disk would stay free.
+const FREE_BYTES: u64 = 1 << 30;
+
+/// The advice for a full disk.
+pub(super) const MAKE_ROOM: &str = "free some space, for example with `rumormill ring trash empty`";
+
+/// How long the trash keeps a file, and how many bytes it may hold.
+#[derive(Clone, Copy)]
+pub(super) struct Limits {
+    pub age: Duration,
+    pub bytes: u64,
+}
+
+/// The bytes that the trash, and its disk, can still take in this round.
+pub(super) struct Room {
+    in_trash: u64,
+    /// `None` if the disk is already nearly full.
+    on_disk: Option<u64>,
+    limit: u64,
+}
+
+impl Room {
+    /// Takes the room for a file of `old` bytes and its replacement of `new` bytes, or says how to make some.
+    pub fn take(&mut self, old: u64, new: u64) -> Result<(), String> {
+        if old > self.limit {
+            let limit = output::bytes(self.limit);
+            return Err(format!(
+                "the whole trash holds only {limit}; raise --trash-size, or keep none with --trash-for 0s"
+            ));
+        }
+        if old > self.in_trash {
+            return Err("the trash is full; run `rumormill ring trash empty`, or raise --trash-size".into());
+        }
+        let Some(on_disk) = self.on_disk.and_then(|bytes| bytes.checked_sub(new)) else {
+            return Err(format!("the disk is nearly full; {MAKE_ROOM}"));
+        };
+        self.in_trash -= old;
+        self.on_disk = Some(on_disk);
+        Ok(())
+    }
+}
 
 pub(super) struct Trash {
     /// The synchronized folder.
@@ -39,10 +83,6 @@ fn batch_time(name: &str) -> Option<SystemTime> {
     humantime::parse_rfc3339(&format!("{day}T{}", time.replace('-', ":"))).ok()
 }
 
-fn is_full(error: &io::Error) -> bool {
-    matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
-}
-
 /// Creates the parent directories of `path` under `to`, with the group and other permissions of their counterparts
 /// under `from`. Symbolic links under `to` are not followed.
 fn create_parents(from: &Path, to: &Path, path: &Path) -> io::Result<()> {
@@ -61,7 +101,7 @@ impl Trash {
         Self { root: root.into(), directory: root.join(METADATA).join("trash") }
     }
 
-    /// Moves `file`, originally at `path`, into the trash subdirectory for `time`. Deletes it if the disk is full.
+    /// Moves `file`, originally at `path`, into the trash subdirectory for `time`.
     pub fn put(&self, file: &Path, path: &Path, time: SystemTime) -> io::Result<()> {
         let put = |path: &Path, time| {
             let batch = self.directory.join(batch_name(time));
@@ -71,12 +111,7 @@ impl Trash {
         };
         // If the path is taken, use a new trash subdirectory. If the path is too long, use only the file name.
         let name = Path::new(path.file_name().unwrap_or_default());
-        let anywhere =
-            || put(path, time).or_else(|_| put(path, SystemTime::now())).or_else(|_| put(name, SystemTime::now()));
-        match self.with_room(anywhere) {
-            Err(error) if is_full(&error) => fs::remove_file(file),
-            moved => moved,
-        }
+        put(path, time).or_else(|_| put(path, SystemTime::now())).or_else(|_| put(name, SystemTime::now()))
     }
 
     /// Lists the files, oldest first.
@@ -123,20 +158,18 @@ impl Trash {
         Err(ErrorKind::AlreadyExists.into())
     }
 
-    /// Deletes files older than `age`, and keeps only the newest files that fit in `size` bytes. Returns the number of
-    /// recent files (trashed at or after `since`) that did not fit.
-    pub fn prune(&self, age: Duration, size: u64, since: SystemTime) -> io::Result<usize> {
-        let (mut kept, mut recent) = (0_u64, 0);
-        for file in self.list()?.iter().rev() {
-            let fits = kept.saturating_add(file.size) <= size;
-            if fits && !file.time.elapsed().is_ok_and(|elapsed| elapsed > age) {
-                kept += file.size;
+    /// Deletes the files that are older than `limits` allow, and returns the room for new ones.
+    pub fn prune(&self, limits: Limits) -> io::Result<Room> {
+        let mut in_trash = limits.bytes;
+        for file in self.list()? {
+            if file.time.elapsed().is_ok_and(|elapsed| elapsed > limits.age) {
+                self.delete(&file)?;
             } else {
-                recent += usize::from(!fits && file.time >= since);
-                self.delete(file)?;
+                in_trash = in_trash.saturating_sub(file.size);
             }
         }
-        Ok(recent)
+        let (free, disk) = self.space()?;
+        Ok(Room { in_trash, on_disk: free.checked_sub(FREE_BYTES.min(disk / 100)), limit: limits.bytes })
     }
 
     /// Returns the disk's free and total bytes.
@@ -145,39 +178,7 @@ impl Trash {
         Ok((space.f_bavail.saturating_mul(space.f_frsize), space.f_blocks.saturating_mul(space.f_frsize)))
     }
 
-    /// Deletes the oldest trashed files until `bytes` are free on the disk, unless deleting all of them would not be
-    /// enough. Returns whether enough space is free.
-    pub fn make_room(&self, bytes: u64) -> io::Result<bool> {
-        let Some(mut lacking) = bytes.checked_sub(self.space()?.0).filter(|lacking| *lacking > 0) else {
-            return Ok(true);
-        };
-        let files = self.list()?;
-        if files.iter().map(|file| file.size).sum::<u64>() < lacking {
-            return Ok(false);
-        }
-        for file in &files {
-            self.delete(file)?;
-            lacking = lacking.saturating_sub(file.size);
-            if lacking == 0 {
-                break;
-            }
-        }
-        Ok(true)
-    }
-
-    /// Retries `write` while the disk is full, deleting the older half of the trash before each retry.
-    pub fn with_room<T>(&self, mut write: impl FnMut() -> io::Result<T>) -> io::Result<T> {
-        loop {
-            let result = write();
-            let files = if result.as_ref().is_err_and(is_full) { self.list()? } else { Vec::new() };
-            if files.is_empty() {
-                return result;
-            }
-            files[..files.len().div_ceil(2)].iter().try_for_each(|file| self.delete(file))?;
-        }
-    }
-
-    fn delete(&self, file: &Trashed) -> io::Result<()> {
+    pub fn delete(&self, file: &Trashed) -> io::Result<()> {
         match fs::remove_file(self.directory.join(&file.batch).join(&file.path)) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
             _ => self.remove_empty_parents(file),

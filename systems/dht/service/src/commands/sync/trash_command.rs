@@ -1,4 +1,4 @@
-//! `rumormill ring trash`: lists and restores the files that sync has deleted or replaced.
+//! `rumormill ring trash`: lists, restores and removes the files that sync has deleted or replaced.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
@@ -34,6 +34,18 @@ Examples:
         #[arg(long, value_name = "TIME")]
         at: Option<String>,
     },
+    /// Delete the files in the trash for good, to make room for changes that sync holds back
+    #[command(after_help = "\
+Examples:
+  rumormill ring trash empty notes
+  rumormill ring trash empty notes --at 2026-12")]
+    Empty {
+        #[command(flatten)]
+        folder: FolderArgs,
+        /// Only files whose time in the list begins like this [default: all]
+        #[arg(long, value_name = "TIME")]
+        at: Option<String>,
+    },
 }
 
 #[derive(Args, Clone, Debug)]
@@ -46,14 +58,20 @@ pub(crate) struct FolderArgs {
 }
 
 pub(crate) fn trash(command: &TrashCommand) -> CommandResult {
-    let (TrashCommand::List(args) | TrashCommand::Restore { folder: args, .. }) = command;
+    let (TrashCommand::List(args)
+    | TrashCommand::Restore { folder: args, .. }
+    | TrashCommand::Empty { folder: args, .. }) = command;
     let root = args.folder.canonicalize().ok().filter(|root| root.join(METADATA).is_dir());
     let root =
         root.with_context(|| format!("{} is not a synchronized folder: it has no {METADATA}", args.folder.display()));
     let root = root.map_err(Failure::Input)?;
     let trash = Trash::new(&root);
     let files = trash.list().context("cannot read the trash").map_err(Failure::Run)?;
-    let TrashCommand::Restore { path, at, .. } = command else { return list(&files, args.json) };
+    let (path, at) = match command {
+        TrashCommand::List(_) => return list(&files, args.json),
+        TrashCommand::Empty { at, .. } => return empty(&trash, files, at.as_deref().unwrap_or_default(), args.json),
+        TrashCommand::Restore { path, at, .. } => (path, at),
+    };
 
     let wanted = path.strip_prefix(&root).unwrap_or(path).components().filter(|name| *name != Component::CurDir);
     let (wanted, at): (PathBuf, _) = (wanted.collect(), at.as_deref().unwrap_or_default());
@@ -85,6 +103,18 @@ pub(crate) fn trash(command: &TrashCommand) -> CommandResult {
         output::json(&json!({ "restored": restored }));
     }
     Ok(exit)
+}
+
+/// Deletes the files whose time begins with `at`, and lists them.
+fn empty(trash: &Trash, mut files: Vec<Trashed>, at: &str, json: JsonArgs) -> CommandResult {
+    files.retain(|file| file.batch.starts_with(at));
+    for file in &files {
+        trash
+            .delete(file)
+            .with_context(|| format!("cannot delete {:?} from the trash", file.path))
+            .map_err(Failure::Run)?;
+    }
+    list(&files, json)
 }
 
 fn list(files: &[Trashed], json: JsonArgs) -> CommandResult {
