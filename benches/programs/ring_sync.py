@@ -71,7 +71,8 @@ def start_ours(devices: Devices) -> Callable[[], object]:
         join = [f"--join={json.loads(node.stdout.readline())['contact']}"]
     time.sleep(2)
     for device, folder in enumerate(devices.folders):
-        devices.start(device, [RUMORMILL, "ring", "sync", str(folder), "--json", "--server=127.0.0.1:7300"])
+        options = ["--name=shared", "--json", "--server=127.0.0.1:7300"]
+        devices.start(device, [RUMORMILL, "ring", "sync", str(folder), *options])
     return lambda: None
 
 

@@ -1,6 +1,7 @@
 //! `rumormill ring sync`: folders on a real ring.
 
 mod housekeeping;
+mod names;
 mod uploads;
 
 use std::collections::BTreeMap;

@@ -72,6 +72,10 @@ impl Version {
         self.0.get(&device).copied().unwrap_or(0)
     }
 
+    pub(super) fn devices(&self) -> impl Iterator<Item = u64> {
+        self.0.keys().copied()
+    }
+
     pub(super) fn set(&mut self, device: u64, counter: u64) {
         self.0.insert(device, counter);
     }

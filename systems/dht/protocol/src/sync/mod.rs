@@ -214,6 +214,16 @@ impl State {
         indexes.iter().flat_map(|index| index.values()).any(|entry| entry.version.get(self.device) > self.counter)
     }
 
+    /// Returns whether this folder and that of `device` share history: one device has changed paths in both, or owns one
+    /// and has changed the other.
+    #[must_use]
+    pub fn is_related_to(&self, device: u64, published: Option<&Index>) -> bool {
+        let mut known = BTreeSet::from([self.device]);
+        known.extend(self.index.values().flat_map(|entry| entry.version.devices()));
+        let mut authors = published.into_iter().flat_map(Index::values).flat_map(|entry| entry.version.devices());
+        known.contains(&device) || authors.any(|author| known.contains(&author))
+    }
+
     /// Returns the index to publish after a round.
     #[must_use]
     pub const fn index(&self) -> &Index {

@@ -71,7 +71,7 @@ Examples:
     Get(GetArgs),
     /// Keep a folder equal on several devices, in both directions
     #[command(after_help = "\
-Run it on each device with the same name. Of two concurrent edits, one becomes a conflict copy.
+Each further device joins with --name. Of two concurrent edits, one becomes a conflict copy.
 Paths that match .ringignore are left out. With --once, the exit code is 1 if a path failed or a
 change is held back.
 Examples:

@@ -86,12 +86,13 @@ impl Metadata {
         metadata.name = name.or(default).context("this folder has no name; give it one with --name")?.into();
         let is_new = stored.is_none();
         match stored {
-            Some(stored) if stored.name != metadata.name => bail!(
-                "{} is synchronized as {:?}; leave out --name, or remove {METADATA} from it to merge it into another",
+            // A folder that has synchronized nothing, such as one whose name was taken, may get another name.
+            Some(stored) if stored.name != metadata.name && !stored.state.index().is_empty() => bail!(
+                "{} is synchronized as {:?}; leave out --name, or move {METADATA} out of it to start under another name",
                 folder.display(),
                 stored.name
             ),
-            Some(stored) if stored.identity == metadata.identity => {}
+            Some(stored) if stored.identity == metadata.identity && stored.name == metadata.name => {}
             new_or_copied => {
                 let mut state = new_or_copied.map(|stored| stored.state).unwrap_or_default();
                 let arrived = fs::metadata(metadata.directory.join("state")).ok().and_then(|about| arrival(&about));
@@ -114,8 +115,8 @@ impl Metadata {
         let body = body.filter(|(hash, body)| Id::of(body).to_bytes() == **hash);
         body.and_then(|(_, body)| postcard::from_bytes(&[body, empty_map].concat()).ok()).map(Some).ok_or_else(|| {
             anyhow!(
-                "{} is damaged, or from a later release; move {METADATA} out of the folder and synchronize again, which \
-                 deletes no file",
+                "{} is damaged, or from a later release; move {METADATA} out of the folder and synchronize again with \
+                 --name, which deletes no file",
                 path.display()
             )
         })

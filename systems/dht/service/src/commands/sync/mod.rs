@@ -1,6 +1,7 @@
 //! `rumormill ring sync`: synchronizes a folder across devices. See [`rumormill_dht_protocol::sync`] for the algorithm.
 
 mod checkpoint;
+mod claim;
 mod download;
 mod folder;
 mod metadata;
@@ -48,7 +49,7 @@ pub(crate) struct SyncArgs {
     /// The folder, which must exist
     #[arg(value_name = "FOLDER")]
     folder: PathBuf,
-    /// The name under which all devices know the folder [default: as before, or the folder's own name]
+    /// The name under which all devices know the folder; merges it with the ring's folder of that name [default: as before, or the folder's own name]
     #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     name: Option<String>,
     /// Synchronize once and exit, instead of watching for changes
@@ -78,6 +79,8 @@ struct Device {
     remote: Remote,
     /// `None` after a failed round, until the state is reloaded from disk.
     state: Option<State>,
+    /// Whether `--name` asks to merge with any folder of that name.
+    is_named: bool,
     on_mass_deletion: MassDeletion,
     pruned_at: Option<Instant>,
     /// The last round's warnings, kept to avoid printing them again.
@@ -105,6 +108,7 @@ pub(super) fn sync(args: &SyncArgs) -> CommandResult {
         remote: Remote::new(&metadata.name),
         folder: RealFolder::new(root, metadata, blocks, trash_limits),
         state: Some(state),
+        is_named: args.name.is_some(),
         on_mass_deletion: match (args.confirm_deletions, args.restore_deleted) {
             (true, _) => MassDeletion::Confirm,
             (_, true) => MassDeletion::Restore,
@@ -114,7 +118,10 @@ pub(super) fn sync(args: &SyncArgs) -> CommandResult {
         warnings: BTreeSet::new(),
     };
     let Some(watcher) = watcher else {
-        let report = device.round().map_err(Failure::Run)?;
+        let report = match device.round() {
+            Err(error) if error.is::<claim::Unrelated>() => return Err(Failure::Input(error)),
+            report => report.map_err(Failure::Run)?,
+        };
         device.print_report(args, &report);
         let is_complete = report.problems.is_empty() && report.held == 0 && report.held_for_trash.is_empty();
         return Ok(if is_complete { Exit::Success } else { Exit::Failed });
@@ -131,6 +138,7 @@ pub(super) fn sync(args: &SyncArgs) -> CommandResult {
                 device.print_report(args, &report);
                 if report.problems.is_empty() { args.rescan_every } else { RETRY_AFTER.min(args.rescan_every) }
             }
+            Err(error) if error.is::<claim::Unrelated>() => return Err(Failure::Input(error)),
             Err(error) => {
                 device.folder.metadata.check().map_err(Failure::Run)?;
                 device.warn([format!("{error:#}; retrying")].into());
@@ -163,6 +171,11 @@ impl Device {
         // Hold off garbage collection, so that content in the current indexes survives until this device publishes.
         let mut _upload = self.folder.blocks.client.begin_upload()?;
         self.remote.refresh(&mut self.folder.blocks, state.device())?;
+        if self.is_named {
+            claim::withdraw(&self.remote, &self.folder.blocks, state.device())?;
+        } else {
+            claim::check(&mut self.remote, &mut self.folder.blocks, &state, &self.folder.metadata.name)?;
+        }
         let (indexes, own) = (self.remote.indexes(), self.remote.index_of(state.device()));
         if state.is_rolled_back(&indexes) || own.is_some_and(|published| state.is_older_than(published)) {
             state.continue_in_copy(metadata::new_device()?, i64::MAX);

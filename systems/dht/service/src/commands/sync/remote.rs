@@ -3,6 +3,7 @@
 //! `sync/NAME` lists the device ids, one per line. `sync/NAME/DEVICE` lists two trees: the device's index, and
 //! references that protect the indexed content from garbage collection. `sync/NAME/DEVICE/upload` holds an upload
 //! checkpoint, and `sync/NAME/DEVICE/missing` lists the hashes that the device could not download.
+//! `sync/NAME/DEVICE/claim` marks a device that [took the name unasked](super::claim).
 
 use std::collections::BTreeSet;
 use std::io::Read as _;
@@ -117,7 +118,12 @@ impl Remote {
         Ok(has_changed)
     }
 
-    fn devices(&self, own: u64) -> BTreeSet<u64> {
+    /// Whether a device has published an index, even an unreadable one.
+    pub fn has_published(&self, device: u64) -> bool {
+        self.index_of(device).is_some() || self.unreadable.iter().any(|(other, _)| *other == device)
+    }
+
+    pub fn devices(&self, own: u64) -> BTreeSet<u64> {
         self.published
             .iter()
             .map(|published| published.device)
