@@ -12,6 +12,7 @@ mod history;
 mod http;
 mod injected_bugs;
 mod membership;
+mod open_listeners;
 mod ordering;
 mod overlay;
 mod permissions;

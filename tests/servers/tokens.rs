@@ -63,9 +63,6 @@ fn unauthenticated_non_loopback_listeners_print_warning() {
     for (command, exposed) in [
         ("store up --replicas 1 --http 0.0.0.0:8001 --redis 0.0.0.0:8002", &["0.0.0.0:8001", "0.0.0.0:8002"][..]),
         ("ring node --listen 10.77.0.1:8003 --local 0.0.0.0:8004", &["10.77.0.1:8003", "0.0.0.0:8004"]),
-        ("ring node --wire bitdrizzle --local 0.0.0.0:8005", &["0.0.0.0:8005"]),
-        ("tracker --listen 0.0.0.0:8006 --http 0.0.0.0:8007", &["0.0.0.0:8006", "0.0.0.0:8007"]),
-        ("overlay node --listen 10.77.0.1:8008", &["10.77.0.1:8008"]),
         ("store up --replicas 1 --http 0.0.0.0:8011 --redis 0.0.0.0:8012 --token t", &[]),
         ("tracker --listen 0.0.0.0:8013 --http 0.0.0.0:8014 --token t", &[]),
         ("store up --replicas 1", &[]),
@@ -105,7 +102,8 @@ fn a_restricted_ring_refuses_clients_without_its_token() {
 fn tracker_requires_token_from_overlay_nodes() {
     let hosts = Hosts::new(2);
     hosts.serve(1, "rumormill tracker --listen 0.0.0.0:61223 --http 0.0.0.0:80 --dir kept --token s3cret", "log");
-    let node = |port, more| format!("rumormill overlay node --listen 10.77.0.2:{port} --tracker h1:61223 {more}");
+    let node =
+        |port, more| format!("rumormill overlay node --listen 10.77.0.2:{port} --open --tracker h1:61223 {more}");
     hosts.serve(2, &node(7410, ""), "stranger");
     hosts.serve(2, &node(7400, "--token s3cret"), "log");
     let until = |file, words| eventually(Duration::from_secs(30), || hosts.read(file).contains(words).then_some(()));

@@ -64,7 +64,7 @@ fn invalid_addresses_are_rejected() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
     node(&["--listen", &address]).expect(2).expect_stderr(&["cannot listen on", &address]);
-    node(&["--listen", "0.0.0.0:0"]).expect(2).expect_stderr(&["not an address that other nodes can dial"]);
+    node(&["--listen", "0.0.0.0:0", "--open"]).expect(2).expect_stderr(&["not an address that other nodes can dial"]);
     node(&["--join", "nowhere"]).expect(2).expect_stderr(&["127.0.0.1:20000"]);
     node(&["--listen", "127.0.0.1:0", "--join", "127.0.0.1:1"])
         .expect(1)

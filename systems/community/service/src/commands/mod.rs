@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
-use rumormill_cli::token::TokenArgs;
+use rumormill_cli::token::{OpenArgs, TokenArgs};
 use rumormill_cli::{CommandResult, Context, JsonArgs, Run};
 
 use crate::api::{Grant, NewMessage, Settings};
@@ -39,10 +39,12 @@ pub(crate) struct CommunityCommand {
 #[derive(Subcommand)]
 enum Action {
     /// Create a community, and run the node of its master
-    #[command(after_help = "Example:\n  rumormill community create --dir alice --listen 0.0.0.0:7600")]
+    #[command(after_help = "Example:\n  rumormill community create --dir alice --listen 0.0.0.0:7600 --open")]
     Create(NodeArgs),
     /// Join a community, and run a member's node
-    #[command(after_help = "Example:\n  rumormill community join KEY@192.0.2.1:7600 --dir bob --listen 0.0.0.0:7600")]
+    #[command(
+        after_help = "Example:\n  rumormill community join KEY@192.0.2.1:7600 --dir bob --listen 0.0.0.0:7600 --open"
+    )]
     Join {
         /// The master's key or an IPv8 community id, and the address of any member
         #[arg(value_name = "COMMUNITY@HOST:PORT")]
@@ -103,6 +105,8 @@ struct NodeArgs {
     /// Its UDP address; the HTTP API has the same port on 127.0.0.1 [default: its last one, or 127.0.0.1:7600 and up]
     #[arg(long, value_name = "IP:PORT")]
     listen: Option<SocketAddrV4>,
+    #[command(flatten)]
+    open: OpenArgs,
     /// Another bootstrap peer, which is remembered; may be repeated
     #[arg(long, value_name = "HOST:PORT")]
     peer: Vec<String>,

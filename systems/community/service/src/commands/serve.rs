@@ -83,7 +83,7 @@ fn membership(folder: &Path, role: Role<'_>, args: &NodeArgs) -> Result<Membersh
         let is_local = listen.is_none_or(|listen| listen.ip().is_loopback());
         ensure!(
             !(is_remote && is_local),
-            "{peer} cannot be reached from 127.0.0.1; add --listen 0.0.0.0:{}",
+            "{peer} cannot be reached from 127.0.0.1; add --listen 0.0.0.0:{} --open",
             PORTS.start
         );
     }
@@ -98,6 +98,16 @@ fn membership(folder: &Path, role: Role<'_>, args: &NodeArgs) -> Result<Membersh
     membership.peers.sort();
     membership.peers.dedup();
     membership.listen = args.listen.or(membership.listen);
+    if let Some(listen) = membership.listen
+        && token::is_exposed(listen.into())
+        && !args.open.open
+    {
+        bail!(
+            "anyone who reaches {listen} could read this community and publish its public message types, and a token \
+             does not prevent that; add --open to allow it, or use --listen 127.0.0.1:{}",
+            listen.port()
+        );
+    }
     Ok(membership)
 }
 
@@ -147,9 +157,6 @@ async fn run(args: &NodeArgs, folder: &Path, mut membership: Membership) -> Comm
 
     let address = SocketAddrV4::new(own_ip(listen), listen.port());
     let (member, join) = (node.key().to_string(), format!("{}@{address}", membership.community));
-    if !address.ip().is_loopback() {
-        output::warning(&format!("anyone who reaches {listen} can read this community; its traffic is not encrypted"));
-    }
     if args.json.json {
         let http = format!("http://{}", server.address());
         let (pid, community) = (std::process::id(), &membership.community);
@@ -158,7 +165,8 @@ async fn run(args: &NodeArgs, folder: &Path, mut membership: Membership) -> Comm
         );
     } else {
         output::line(&format!("member {} is up at {address}", output::strong(&member)));
-        output::line(&format!("to join: {}", output::strong(&format!("rumormill community join {join}"))));
+        let options = if address.ip().is_loopback() { "" } else { " --listen 0.0.0.0:0 --open" };
+        output::line(&format!("to join: {}", output::strong(&format!("rumormill community join {join}{options}"))));
         output::line(&format!("to use this node: rumormill community status --server {}", server.address()));
         let end =
             if args.dir.is_some() { "Ctrl-C stops it" } else { "Ctrl-C stops it and deletes its key; --dir keeps it" };

@@ -11,6 +11,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use rumormill_net::PeerKey;
 
 use rumormill_cli::JsonArgs;
+use rumormill_cli::token::OpenArgs;
 
 /// `rumormill ring ...`.
 #[derive(Debug, Subcommand)]
@@ -247,6 +248,8 @@ pub(crate) struct NodeArgs {
     /// Start a ring that admits only invited nodes: see `rumormill ring invite`
     #[arg(long, conflicts_with_all = ["join", "allow"])]
     pub(crate) closed: bool,
+    #[command(flatten)]
+    pub(crate) open: OpenArgs,
     /// Admit only nodes whose keys are in this file, one per line; all nodes of the ring should use the same file
     #[arg(long, value_name = "FILE")]
     pub(crate) allow: Option<PathBuf>,

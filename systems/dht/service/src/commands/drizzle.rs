@@ -9,7 +9,7 @@ use tokio::task::LocalSet;
 
 use super::args::{JoinTarget, NodeArgs};
 use rumormill_cli::node::{runtime, shutdown_signal};
-use rumormill_cli::{CommandResult, Exit, Failure, output};
+use rumormill_cli::{CommandResult, Exit, Failure, output, token};
 
 /// The default ports. BitDrizzle's defaults are in the ephemeral range, where outgoing connections may occupy them.
 const PORTS: std::ops::Range<u16> = 20_000..20_024;
@@ -36,9 +36,18 @@ async fn run(args: &NodeArgs) -> CommandResult {
                    peer that reaches a node can join";
         return Err(Failure::Input(anyhow!(why)));
     }
-    if rumormill_cli::token::current().is_some() {
+    if token::current().is_some() {
         let why = "--wire bitdrizzle has no authentication, so it cannot require a token; unset the token";
         return Err(Failure::Input(anyhow!(why)));
+    }
+    let exposed = [args.listen, args.local].into_iter().flatten().find(|&address| token::is_exposed(address));
+    if let Some(address) = exposed
+        && !args.open.open
+    {
+        return Err(Failure::Input(anyhow!(
+            "--wire bitdrizzle has no authentication: anyone who reaches {address} could read and write everything, and \
+             break the ring; add --open to allow that, or listen on loopback"
+        )));
     }
     if args.allow_jobs {
         return Err(Failure::Input(anyhow!("--wire bitdrizzle does not support --allow-jobs")));
@@ -55,12 +64,6 @@ async fn run(args: &NodeArgs) -> CommandResult {
     };
     let shutdown = shutdown_signal();
     let node = start(args).await.map_err(Failure::input)?;
-    for address in [node.address(), node.local()].into_iter().filter(|address| !address.ip().is_loopback()) {
-        output::warning(&format!(
-            "this wire protocol has no authentication: any client that reaches {address} can read and write \
-             everything, and break the ring"
-        ));
-    }
     let ready = async {
         if let Some((host, port)) = join {
             node.join(host, port).await?;
@@ -109,7 +112,8 @@ fn print_ready(args: &NodeArgs, node: &Node, nodes: usize) {
     output::line(&format!("its identifier: {id}"));
     output::line(&format!("BitDrizzle's command line reaches it at {}", output::strong(&local.to_string())));
     if args.join.is_empty() {
-        let join = format!("rumormill ring node --wire bitdrizzle --join {address}");
+        let listen = if token::is_exposed(address) { " --listen IP:PORT --open" } else { "" };
+        let join = format!("rumormill ring node --wire bitdrizzle{listen} --join {address}");
         output::line(&format!("to join: {}", output::strong(&join)));
     }
     output::line(&output::quiet("Ctrl-C leaves the ring"));

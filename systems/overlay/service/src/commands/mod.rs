@@ -40,6 +40,7 @@ impl Run for Overlay {
     name = "tracker",
     after_help = "\
 A node registers with REG@HOST:PORT, and announces a link with UPT@NODE@NEIGHBOR@COST|.
+Beyond loopback, clients need a token. egoTracker's own clients cannot send one, so they need --open.
 
 Examples:
   rumormill tracker

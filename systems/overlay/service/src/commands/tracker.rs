@@ -15,6 +15,7 @@ use serde::Serialize;
 use rumormill_cli::JsonArgs;
 use rumormill_cli::announce::{Announcement, announce};
 use rumormill_cli::node::{runtime, shutdown_signal};
+use rumormill_cli::token::OpenArgs;
 use rumormill_cli::{CommandResult, Exit, Failure, output, token};
 use rumormill_service::auth::AccessToken;
 
@@ -27,6 +28,8 @@ pub(crate) struct TrackerArgs {
     /// The address of the status page, the JSON API and the Prometheus metrics (/metrics)
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:0")]
     http: SocketAddr,
+    #[command(flatten)]
+    open: OpenArgs,
     /// Keep a journal in this folder, and recover from it at startup
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
@@ -40,7 +43,7 @@ pub(crate) struct TrackerArgs {
     #[arg(long = "reply-nodes", alias = "told", value_name = "N")]
     told: Option<usize>,
     /// Print the journal of the tracker with this --dir, and the resulting state
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["dir", "http", "listen", "told", "nodes"])]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["dir", "http", "listen", "open", "told", "nodes"])]
     replay: Option<PathBuf>,
     #[command(flatten)]
     json: JsonArgs,
@@ -69,7 +72,7 @@ pub(super) fn tracker(args: &TrackerArgs) -> CommandResult {
         return show(args, folder, config);
     }
     let folder = args.dir.clone();
-    folder.as_deref().map(token::protect).transpose()?;
+    token::protect_listeners(folder.as_deref(), &[args.listen, args.http], args.open.open)?;
     let settings = Settings { listen: args.listen, http: args.http, folder, config };
     runtime()?.block_on(run(args, settings))
 }
@@ -93,8 +96,6 @@ async fn run(args: &TrackerArgs, settings: Settings) -> CommandResult {
     let shutdown = shutdown_signal();
     let server =
         Server::start_with_token(settings, token::current().map(AccessToken::new)).await.map_err(Failure::input)?;
-    token::warn_if_exposed(server.address(), "register nodes, and announce links in any node's name");
-    token::warn_if_exposed(server.http(), "read the addresses and links of all nodes");
     let http = format!("http://{}", server.http());
     let announcement = announced(args, &server);
     if args.json.json {

@@ -6,6 +6,7 @@ use axum::Json;
 use axum::extract::rejection::JsonRejection;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use rumormill_cli::token::is_exposed;
 use rumormill_core::PeerId;
 use rumormill_net::PeerKey;
 use serde::{Deserialize, Serialize};
@@ -14,7 +15,7 @@ use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use super::{Contact, Known, Node, OverlayError};
+use super::{Contact, Forwarded, Known, Node, OverlayError};
 use rumormill_service::auth::{self, AccessToken};
 use rumormill_service::problem::Problem;
 use rumormill_service::{http, openapi};
@@ -77,6 +78,9 @@ pub struct Forward {
     pub node: String,
     /// A port that the other node exposes.
     pub port: u16,
+    /// Whether anyone who reaches `listen` may connect, which an address beyond loopback requires.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub open: bool,
 }
 
 /// Why a node chose its links: `GET /v1/explain/{node}`. Costs are for reaching all other nodes, in milliseconds.
@@ -184,12 +188,19 @@ async fn forwards(State(node): State<Node>) -> Json<Vec<Forward>> {
 )]
 async fn forward(State(node): State<Node>, wanted: Result<Json<Forward>, JsonRejection>) -> Reply<Forward> {
     let Json(wanted) = wanted.map_err(|error| Problem::bad("body", error.body_text()))?;
+    let Forward { listen, port, open, .. } = wanted;
+    if is_exposed(listen) && !open {
+        let why = format!(
+            "anyone who reaches {listen} could connect to port {port} of that node; allow it with --open (the field \
+             `open`), or listen on loopback"
+        );
+        return Err(Problem::bad("listen", why));
+    }
     let to = find(&node, &wanted.node).await?;
     if to == node.me() {
         return Err(Problem::bad("node", "the destination is this node"));
     }
-    let made = node.forward(wanted.listen, to, wanted.port).await?;
-    Ok(Json(Forward { listen: made.listen, node: to.to_string(), port: made.port }))
+    Ok(Json(node.forward(listen, to, port).await?.into()))
 }
 
 /// Close a forwarded port and its connections.
@@ -205,8 +216,13 @@ async fn unforward(State(node): State<Node>, Path(listen): Path<String>) -> Resu
 }
 
 fn all_forwards(node: &Node) -> Vec<Forward> {
-    let forward = |it: super::Forwarded| Forward { listen: it.listen, node: it.to.to_string(), port: it.port };
-    node.forwards().into_iter().map(forward).collect()
+    node.forwards().into_iter().map(Forward::from).collect()
+}
+
+impl From<Forwarded> for Forward {
+    fn from(Forwarded { listen, to, port }: Forwarded) -> Self {
+        Self { listen, node: to.to_string(), port, open: is_exposed(listen) }
+    }
 }
 
 /// Finds a node by a prefix of its name or key, or by its address.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 
 use rumormill_cli::JsonArgs;
+use rumormill_cli::token::OpenArgs;
 
 /// `rumormill overlay ...`.
 #[derive(Debug, Subcommand)]
@@ -14,13 +15,13 @@ pub(crate) enum OverlayCommand {
     /// Run one node of an overlay
     #[command(after_help = "\
 The node chooses the few links that minimize its delay to all other nodes. Programs on other nodes
-can connect only to the ports that it exposes. Any peer that reaches a node can join. It listens on
-loopback unless --listen says otherwise.
+can connect only to the ports that it exposes. Any peer that reaches a node can join, so an address
+beyond loopback needs --open.
 
 Examples:
   rumormill overlay node --expose 8000
   rumormill overlay node --join 127.0.0.1:7400
-  rumormill overlay node --listen 192.168.1.7:7400 --tracker 192.168.1.2:61223")]
+  rumormill overlay node --listen 192.168.1.7:7400 --open --tracker 192.168.1.2:61223")]
     Node(NodeArgs),
     /// List the overlay's nodes, with their delays and links
     #[command(after_help = "\
@@ -63,6 +64,8 @@ pub(crate) struct NodeArgs {
     /// The address for other nodes [default: the first free loopback port from 7400]
     #[arg(long, value_name = "ADDRESS")]
     pub(super) listen: Option<SocketAddr>,
+    #[command(flatten)]
+    pub(super) open: OpenArgs,
     /// The address to advertise to other nodes, if it differs from the listen address
     #[arg(long, value_name = "ADDRESS")]
     pub(super) advertise: Option<SocketAddr>,
@@ -123,6 +126,8 @@ pub(crate) struct ForwardArgs {
     /// The other node, as a prefix of its name or its address, and a port that it exposes
     #[arg(value_name = "NODE:PORT", value_parser = target)]
     pub(super) target: (String, u16),
+    #[command(flatten)]
+    pub(super) open: OpenArgs,
     #[command(flatten)]
     pub(super) ask: AskArgs,
 }

@@ -84,10 +84,7 @@ fn explain(args: &ExplainArgs) -> CommandResult {
 fn forward(args: &ForwardArgs) -> CommandResult {
     let (node, port) = args.target.clone();
     let client = Client::find(args.ask.server.as_deref())?;
-    let made = client.forward(&Forward { listen: args.listen, node, port })?;
-    if !made.listen.ip().is_loopback() {
-        output::warning(&format!("anyone who reaches {} can connect to port {port} of that node", made.listen));
-    }
+    let made = client.forward(&Forward { listen: args.listen, node, port, open: args.open.open })?;
     let route = Route::of(&client.about()?, &made.node);
     if args.ask.json.json {
         output::json(&json!({ "listen": made.listen, "node": made.node, "port": made.port, "way": route }));
@@ -119,7 +116,7 @@ fn unforward(args: &UnforwardArgs) -> CommandResult {
 }
 
 fn describe_forward(forward: &Forward, route: &Route) -> String {
-    let Forward { listen, node, port } = forward;
+    let Forward { listen, node, port, .. } = forward;
     let ms = |ms: Option<f64>| ms.map_or_else(|| "unreachable".into(), |ms| format!("{ms:.1} ms"));
     let by: Vec<&str> = route.by.iter().map(|name| short(name)).collect();
     let by = if by.is_empty() { String::new() } else { format!(" via {}", by.join(", ")) };

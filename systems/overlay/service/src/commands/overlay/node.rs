@@ -25,6 +25,15 @@ struct Ready {
 
 /// Runs a node until it is interrupted.
 pub(super) fn node(args: &NodeArgs) -> CommandResult {
+    if let Some(listen) = args.listen
+        && token::is_exposed(listen)
+        && !args.open.open
+    {
+        return Err(Failure::Input(anyhow!(
+            "anyone who reaches {listen} could join the overlay and connect to its exposed ports, and a token does not \
+             prevent that; add --open to allow it, or listen on loopback"
+        )));
+    }
     let folder = prepare(args.parent, args.dir.as_deref(), "overlay")?;
     token::protect(folder.path())?;
     let mut settings = Settings::new(folder.path(), loopback(PORTS.start));
@@ -95,10 +104,6 @@ async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), F
 
 fn print_ready(args: &NodeArgs, node: &Node, api: &Api) {
     let (contact, http) = (node.contact(), format!("http://{}", api.address()));
-    let listen = args.listen.unwrap_or(contact.address);
-    if !listen.ip().is_loopback() {
-        output::warning(&format!("any peer that reaches {listen} can join, and connect to the ports that it exposes"));
-    }
     if args.json.json {
         return output::json_line(&Ready { pid: std::process::id(), name: node.me().to_string(), contact, http });
     }
@@ -106,7 +111,9 @@ fn print_ready(args: &NodeArgs, node: &Node, api: &Api) {
     let join = format!("rumormill overlay node --join {}", api.address());
     output::line(&format!("to join from this machine: {}", output::strong(&join)));
     if !contact.address.ip().is_loopback() {
-        output::line(&format!("to join from elsewhere: rumormill overlay node --join {contact}"));
+        output::line(&format!(
+            "to join from elsewhere: rumormill overlay node --listen IP:PORT --open --join {contact}"
+        ));
     }
     for exposed in &args.expose {
         let forward = format!("rumormill overlay forward 8080 to {}:{}", node.me(), exposed.port());
