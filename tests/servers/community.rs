@@ -72,6 +72,30 @@ fn revocation_waits_for_initial_sync() {
 }
 
 #[test]
+fn revocation_without_a_peer_is_refused_and_undoes_no_post() {
+    let folder = folder();
+    let folder = folder.path();
+    let alice = Node::start(folder, "create --dir alice");
+    let bob = Node::start(folder, &format!("join {} --dir bob", alice.get("join")));
+    let key = bob.get("member").to_string();
+    alice.json(&["grant", &key]);
+    bob.until("status", |status| status["permissions"] == json!(["permit"]));
+    drop(alice);
+    let posts = ["one", "two", "three"];
+    for post in posts {
+        bob.json(&["post", post]);
+    }
+    drop(bob);
+
+    let alice = Node::start(folder, "node --dir alice");
+    alice.run(&["revoke", &key]).expect(1).expect_stderr(&["no peer answers", "--force"]);
+    let address = alice.get("http").trim_start_matches("http://");
+    assert_eq!(http::request(address, "", "POST", "/v1/settings", Some(&json!({ "open": false }))).status, 409);
+    let _bob = Node::start(folder, &format!("node --dir bob --peer {}", alice.get("address")));
+    alice.until_it_reads(&posts);
+}
+
+#[test]
 fn revocation_undoes_the_posts_of_a_disconnected_member() {
     let folder = folder();
     let folder = folder.path();
@@ -87,7 +111,7 @@ fn revocation_undoes_the_posts_of_a_disconnected_member() {
     alice.until_it_reads(&["welcome", "thanks"]);
 
     drop(bob);
-    alice.run(&["revoke", &key]).expect(0).expect_stderr(&["this node may be behind", "will be undone"]);
+    alice.json(&["revoke", &key, "--force"]);
     drop(alice);
     let bob = Node::start(folder, "node --dir bob");
     bob.json(&["post", "too late"]);

@@ -13,6 +13,7 @@ use rumormill_service::problem::Problem;
 use rumormill_service::{error_responses, http, openapi};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, watch};
+use tokio::time::{Instant, sleep};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
@@ -27,6 +28,11 @@ const EVENTS_KEPT: usize = 16_384;
 
 /// The long-poll timeout of a request for events.
 const POLL: Duration = Duration::from_secs(20);
+
+/// How long a revocation waits for a peer to confirm that this node's global time is current.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
+/// The interval at which a waiting request looks at the node again.
+const RETRY_EVERY: Duration = Duration::from_millis(50);
 
 type Reply<T> = Result<Json<T>, Problem>;
 
@@ -54,7 +60,7 @@ pub(crate) struct Status {
     /// Its global time.
     pub time: u64,
     /// The number of times that a peer has confirmed that this node's global time is not behind its own. A revocation
-    /// undoes later messages, so wait for this number to grow before sending one.
+    /// undoes later messages, so it waits for this number to grow.
     #[serde(default)]
     pub clock_checks: u64,
     /// The number of active records.
@@ -115,6 +121,9 @@ pub(crate) struct Grant {
     /// Whether to revoke them.
     #[serde(default)]
     pub revoke: bool,
+    /// Whether to revoke even if no peer confirms that this node is not behind, which undoes the posts that it lacks.
+    #[serde(default)]
+    pub force: bool,
 }
 
 /// The board's resolution.
@@ -123,6 +132,9 @@ pub(crate) struct Grant {
 pub(crate) struct Settings {
     /// Whether every member may post.
     pub open: bool,
+    /// Whether to close even if no peer confirms that this node is not behind, which undoes the posts that it lacks.
+    #[serde(default)]
+    pub force: bool,
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -184,6 +196,32 @@ fn refused(error: PublishError) -> Problem {
 }
 
 impl Api {
+    /// Waits until a peer confirms that the node's global time is current, because a revocation undoes all later posts.
+    async fn catch_up(&self, force: bool) -> Result<(), Problem> {
+        let deadline = Instant::now() + CATCH_UP_TIMEOUT;
+        let before = self.node.act(|member| member.community.clock_checks()).await.map_err(stopped)?;
+        loop {
+            let progress = self.node.act(|Member { community, .. }| {
+                (community.clock_checks(), community.walker().candidates().next().is_some())
+            });
+            let (checks, has_peers) = progress.await.map_err(stopped)?;
+            if checks > before {
+                return Ok(());
+            }
+            if !has_peers || Instant::now() >= deadline {
+                break;
+            }
+            sleep(RETRY_EVERY).await;
+        }
+        if force {
+            return Ok(());
+        }
+        Err(Problem::conflict(
+            "no peer answers, so this node may be behind, and would undo valid posts that it has not seen; nothing was \
+             published. Try again when a peer is up, or accept that with --force (the field `force`)",
+        ))
+    }
+
     async fn publish(
         &self,
         action: impl FnOnce(&mut Member<'_, '_>) -> Result<Record, PublishError> + Send + 'static,
@@ -283,10 +321,13 @@ async fn undo(State(api): State<Api>, Path(id): Path<String>) -> Reply<Entry> {
     responses((status = 200, description = "The change.", body = Entry), Errors),
 )]
 async fn grant(State(api): State<Api>, given: Result<Json<Grant>, JsonRejection>) -> Reply<Entry> {
-    let Grant { member: key, permissions, revoke } = body(given)?;
+    let Grant { member: key, permissions, revoke, force } = body(given)?;
     let key: MemberKey = key.parse().map_err(|why: String| Problem::bad("member", why))?;
     if revoke && api.node.act(move |member| member.cx.config.master == Master::Key(key)).await.map_err(stopped)? {
         return Err(Problem::conflict("the master always holds every permission"));
+    }
+    if revoke {
+        api.catch_up(force).await?;
     }
     api.publish(move |member| {
         if revoke {
@@ -304,7 +345,10 @@ async fn grant(State(api): State<Api>, given: Result<Json<Grant>, JsonRejection>
     responses((status = 200, description = "The change.", body = Entry), Errors),
 )]
 async fn settings(State(api): State<Api>, given: Result<Json<Settings>, JsonRejection>) -> Reply<Entry> {
-    let Settings { open } = body(given)?;
+    let Settings { open, force } = body(given)?;
+    if !open {
+        api.catch_up(force).await?;
+    }
     api.publish(move |member| member.set_public(Kind::Post as u8, open)).await
 }
 

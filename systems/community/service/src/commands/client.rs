@@ -1,10 +1,9 @@
 //! The `rumormill community` subcommands that act as clients of a running node.
 
 use std::collections::BTreeSet;
-use std::io::{IsTerminal as _, Write as _};
-use std::time::{Duration, Instant};
+use std::io::Write as _;
+use std::time::Duration;
 
-use anyhow::anyhow;
 use rumormill_cli::client::{ClientError, Server, escaped};
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 use rumormill_core::escape;
@@ -15,9 +14,6 @@ use crate::api::{Change, PAGE, Status};
 use crate::board::Entry;
 
 const TIMEOUT: Duration = Duration::from_secs(40);
-
-/// How long a revocation waits for a peer to confirm that this node's global time is current.
-const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) struct Client {
     server: Server,
@@ -53,31 +49,6 @@ impl Client {
 
     pub fn publish(&self, path: &str, body: &impl Serialize) -> CommandResult {
         self.show(&self.server.parsed(self.server.tell(path, body)?)?)
-    }
-
-    /// Waits until a peer confirms that the node's global time is current. If none does, warns that posts the node has
-    /// not seen (described by `posts`) would be undone, and asks for confirmation if running in a terminal.
-    pub fn catch_up(&self, posts: &str) -> Result<(), Failure> {
-        let (first, started) = (self.server.json::<Status>("/v1/community")?, Instant::now());
-        while !first.candidates.is_empty() && started.elapsed() < CATCH_UP_TIMEOUT {
-            std::thread::sleep(Duration::from_millis(50));
-            if self.server.json::<Status>("/v1/community")?.clock_checks > first.clock_checks {
-                return Ok(());
-            }
-        }
-        output::warning(&format!(
-            "no peer answers, so this node may be behind: {posts} after global time {} will be undone, also those \
-             that were permitted when they were written",
-            first.time
-        ));
-        if std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
-            output::note("go on? [y/N]");
-            let answer = std::io::stdin().lines().next().and_then(Result::ok).unwrap_or_default();
-            if !matches!(answer.trim().to_lowercase().as_str(), "y" | "yes") {
-                return Err(Failure::Run(anyhow!("nothing was published; try again when a peer is up")));
-            }
-        }
-        Ok(())
     }
 
     pub fn undo(&self, id: &str) -> CommandResult {

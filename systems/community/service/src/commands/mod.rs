@@ -88,13 +88,30 @@ enum Action {
     Grant(GrantArgs),
     /// Take permissions away from this node's global time on; the member's later messages are undone
     #[command(after_help = "Example:\n  rumormill community revoke KEY")]
-    Revoke(GrantArgs),
+    Revoke {
+        #[command(flatten)]
+        grant: GrantArgs,
+        #[command(flatten)]
+        force: ForceArgs,
+    },
     /// Let every member post
     #[command(after_help = "Example:\n  rumormill community open")]
     Open(ClientArgs),
     /// Let only members with the permission post, as in a new community
     #[command(after_help = "Example:\n  rumormill community close")]
-    Close(ClientArgs),
+    Close {
+        #[command(flatten)]
+        client: ClientArgs,
+        #[command(flatten)]
+        force: ForceArgs,
+    },
+}
+
+#[derive(Args)]
+struct ForceArgs {
+    /// Go on even if no peer answers, which undoes the valid posts that this node has not seen
+    #[arg(long)]
+    force: bool,
 }
 
 #[derive(Args)]
@@ -160,14 +177,11 @@ fn permission(text: &str) -> Result<Permission, &'static str> {
 }
 
 impl GrantArgs {
-    fn send(self, revoke: bool) -> CommandResult {
+    fn send(self, revoke: bool, force: bool) -> CommandResult {
         let default = if revoke { &Permission::ALL[..] } else { &[Permission::Permit] };
         let permissions = if self.permissions.is_empty() { default.into() } else { self.permissions };
-        let client = Client::find(&self.client)?;
-        if revoke {
-            client.catch_up("this member's messages")?;
-        }
-        client.publish("/v1/grants", &Grant { member: self.member.to_string(), permissions, revoke })
+        let grant = Grant { member: self.member.to_string(), permissions, revoke, force };
+        Client::find(&self.client)?.publish("/v1/grants", &grant)
     }
 }
 
@@ -185,13 +199,13 @@ impl Run for CommunityCommand {
             Action::Read(args) => Client::find(&args.client)?.read(args.all),
             Action::Follow(args) => Client::find(&args.client)?.follow(args.all),
             Action::Undo { id, client } => Client::find(&client)?.undo(&id),
-            Action::Grant(args) => args.send(false),
-            Action::Revoke(args) => args.send(true),
-            Action::Open(client) => Client::find(&client)?.publish("/v1/settings", &Settings { open: true }),
-            Action::Close(client) => {
-                let client = Client::find(&client)?;
-                client.catch_up("the posts of members without the permission")?;
-                client.publish("/v1/settings", &Settings { open: false })
+            Action::Grant(args) => args.send(false, false),
+            Action::Revoke { grant, force } => grant.send(true, force.force),
+            Action::Open(client) => {
+                Client::find(&client)?.publish("/v1/settings", &Settings { open: true, force: false })
+            }
+            Action::Close { client, force } => {
+                Client::find(&client)?.publish("/v1/settings", &Settings { open: false, force: force.force })
             }
         }
     }
