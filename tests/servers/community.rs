@@ -1,6 +1,8 @@
 //! `rumormill community`: real nodes of a message board.
 
+use std::fs;
 use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -145,6 +147,96 @@ fn revocation_undoes_the_posts_of_a_disconnected_member() {
         alice.json(&["post", "--type", "status", text]);
     }
     carol.until_it_reads(&["welcome", "thanks", "new status"]);
+}
+
+/// Overwrites the files of `to` in place, so that, as after a rollback of the whole disk, they do not look like copies.
+fn overwrite(from: &Path, to: &Path) {
+    assert!(Command::new("cp").arg("-aT").args([from, to]).status().unwrap().success());
+}
+
+#[test]
+fn a_restored_member_recovers_its_posts_before_it_posts_again() {
+    let folder = folder();
+    let folder = folder.path();
+    let alice = Node::start(folder, "create --dir alice");
+    let bob = Node::start(folder, &format!("join {} --dir bob", alice.get("join")));
+    alice.json(&["post", "kept"]);
+    overwrite(&folder.join("alice"), &folder.join("snapshot"));
+    alice.json(&["post", "lost"]);
+    bob.until_it_reads(&["kept", "lost"]);
+    drop(alice);
+    overwrite(&folder.join("snapshot"), &folder.join("alice"));
+
+    // Pause Bob, so that Alice cannot catch up before the post starts. Her slow steps outlast the pause.
+    signal(bob.process.id(), "STOP");
+    let restart = format!("node --dir alice --listen 127.0.0.1:0 --json --peer {}", bob.get("address"));
+    let mut alice = spawn(folder, &restart);
+    let mut post = spawn(folder, &format!("post new --server {}", alice.json_line()["http"].as_str().unwrap()));
+    std::thread::sleep(Duration::from_millis(500));
+    signal(bob.process.id(), "CONT");
+    assert!(post.wait().unwrap().success());
+    bob.until_it_reads(&["kept", "lost", "new"]);
+}
+
+#[test]
+fn a_member_that_is_restored_while_no_peer_runs_is_not_blacklisted() {
+    let folder = folder();
+    let folder = folder.path();
+    let alice = Node::start(folder, "create --dir alice");
+    alice.json(&["post", "kept"]);
+    overwrite(&folder.join("alice"), &folder.join("snapshot"));
+    let bob = Node::start(folder, &format!("join {} --dir bob", alice.get("join")));
+    alice.json(&["post", "--type", "status", "lost"]);
+    bob.until_it_reads(&["kept", "lost"]);
+    drop((alice, bob));
+    overwrite(&folder.join("snapshot"), &folder.join("alice"));
+
+    let alice = Node::start(folder, "node --dir alice");
+    alice.json(&["post", "new"]);
+    let bob = Node::start(folder, &format!("node --dir bob --peer {}", alice.get("address")));
+    for node in [&alice, &bob] {
+        node.until_it_reads(&["kept", "lost", "new"]);
+    }
+}
+
+#[test]
+fn starts_from_one_backup_use_different_global_times() {
+    let folder = folder();
+    let folder = folder.path();
+    drop(Node::start(folder, "create --dir backup"));
+    let times = ["one", "two", "three"].map(|copy| {
+        overwrite(&folder.join("backup"), &folder.join(copy));
+        Node::start(folder, &format!("node --dir {copy}")).json(&["post", copy])["time"].take()
+    });
+    assert!(times[0] != times[1] || times[0] != times[2], "{times:?}");
+}
+
+/// Advances the wall clock by an hour while the file `resumed` exists.
+const CLOCK_STEP: &str = r#"
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+int clock_gettime(clockid_t clock, struct timespec *time) {
+    int result = syscall(SYS_clock_gettime, clock, time);
+    if (clock == CLOCK_REALTIME && access("resumed", F_OK) == 0) time->tv_sec += 3600;
+    return result;
+}"#;
+
+#[test]
+fn a_member_skips_global_times_when_its_machine_resumes() {
+    let folder = folder();
+    let folder = folder.path();
+    fs::write(folder.join("step.c"), CLOCK_STEP).unwrap();
+    let built = Command::new("cc").args(["-shared", "-fPIC", "step.c", "-o", "step.so"]).current_dir(folder).status();
+    assert!(built.unwrap().success());
+    let create = "community create --listen 127.0.0.1:0 --step 100ms --json".split(' ');
+    let mut process = Running::spawn(rumormill(folder).args(create).env("LD_PRELOAD", folder.join("step.so"))).logged();
+    let alice = Node { ready: process.json_line(), process, folder };
+    let post = || alice.json(&["post", "text"])["time"].as_u64().unwrap();
+    assert_eq!([post(), post()], [1, 2]);
+    fs::write(folder.join("resumed"), "").unwrap();
+    let skipped = post();
+    assert!(skipped > 2_500 && post() == skipped + 1, "{skipped}");
 }
 
 #[test]

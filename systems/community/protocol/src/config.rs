@@ -24,6 +24,8 @@ pub struct Config {
     pub sync: SyncMethod,
     /// Whether to use NAT puncturing (hole punching) when introducing peers.
     pub has_puncturing: bool,
+    /// Whether the disk may be an earlier copy that shows no sign of it. A real node sets this at every restart.
+    pub may_be_restored: bool,
     /// The injected bug, if any, for a fault search to find.
     #[doc(hidden)]
     pub bug: Option<InjectedBug>,
@@ -81,6 +83,7 @@ impl Config {
             step: Duration::from_secs(1),
             sync: SyncMethod::Ranges,
             has_puncturing: true,
+            may_be_restored: false,
             bug: None,
             parameters: Parameters::default(),
         })

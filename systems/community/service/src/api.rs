@@ -31,6 +31,8 @@ const POLL: Duration = Duration::from_secs(20);
 
 /// How long a revocation waits for a peer to confirm that this node's global time is current.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a new record waits for a restarted node to synchronize. Both timeouts together are below the client's.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(25);
 /// The interval at which a waiting request looks at the node again.
 const RETRY_EVERY: Duration = Duration::from_millis(50);
 
@@ -222,11 +224,18 @@ impl Api {
         ))
     }
 
+    /// Publishes a record, as soon as the node has recovered from a restart.
     async fn publish(
         &self,
-        action: impl FnOnce(&mut Member<'_, '_>) -> Result<Record, PublishError> + Send + 'static,
+        action: impl FnOnce(&mut Member<'_, '_>) -> Result<Record, PublishError> + Clone + Send + 'static,
     ) -> Reply<Entry> {
-        Ok(Json((&self.node.act(action).await.map_err(stopped)?.map_err(refused)?).into()))
+        let deadline = Instant::now() + RECOVERY_TIMEOUT;
+        loop {
+            match self.node.act(action.clone()).await.map_err(stopped)? {
+                Err(PublishError::Recovering) if Instant::now() < deadline => sleep(RETRY_EVERY).await,
+                published => return Ok(Json((&published.map_err(refused)?).into())),
+            }
+        }
     }
 }
 

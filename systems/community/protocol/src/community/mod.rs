@@ -9,7 +9,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use rumormill_core::{Context, Duration, Never, PeerId, Protocol};
+use rumormill_core::{Context, Duration, Never, PeerId, Protocol, Rng};
 use serde::Serialize;
 
 use crate::database::Change;
@@ -29,6 +29,8 @@ const TIME_MARGIN: u64 = 10_000;
 
 /// The maximum number of random-walk steps that a member waits to recover its own records after a disk rollback.
 const RECOVERY_STEPS: u64 = 30;
+/// The number of steps after which a recovering member that knows no peer stops waiting for one to contact it.
+const ALONE_STEPS: u64 = 6;
 
 type Cx<'a> = Context<'a, Community>;
 
@@ -45,6 +47,8 @@ pub struct Community {
     reserved: u64,
     steps: u64,
     recovers_until: u64,
+    /// The number of global times that the next stored record skips, after a [possible restore](Self::suspect_restore).
+    skip: u64,
     clock_checks: u64,
     cookie_key: [u8; 32],
     pull: Option<exchange::Pull>,
@@ -169,6 +173,10 @@ impl Protocol for Community {
         cx.set_timer(cx.config.step.mul_f64(tenths as f64 / STEP as f64), ());
         (0..self.delayed.expire(self.steps)).for_each(|_| self.count(Dropped::Expired));
         self.step(cx);
+        let has_waited = self.steps + RECOVERY_STEPS >= self.recovers_until + ALONE_STEPS;
+        if self.skip > 0 && has_waited && self.walker.candidates().next().is_none() {
+            self.recovers_until = 0;
+        }
         if self.steps % 64 == 8 {
             let known: Vec<u8> = self.walker.active().take(8).flat_map(|(peer, _)| peer.to_bytes()).collect();
             if !known.is_empty() {
@@ -239,6 +247,16 @@ impl Community {
         &self.dropped
     }
 
+    /// Assumes that this member's state is an earlier copy, whose original has published more.
+    ///
+    /// Until it has synchronized, the member creates no stored record, which could reuse a sequence number. Its peers may
+    /// lack the lost records too, so its next one also skips ahead. The distance is random, since a fixed one would
+    /// repeat the global times of an earlier start from the same copy, and is small enough for peers to accept.
+    pub fn suspect_restore(&mut self, rng: &mut Rng) {
+        self.recovers_until = self.steps + RECOVERY_STEPS;
+        self.skip = TIME_MARGIN / 4 + rng.below(TIME_MARGIN / 2);
+    }
+
     /// Counts a dropped message.
     pub fn count(&mut self, why: Dropped) {
         *self.dropped.entry(why).or_default() += 1;
@@ -279,6 +297,9 @@ impl Community {
             cx.warn("the disk has lost data: this member publishes again once it has synchronized");
             (self.time, self.recovers_until) = (self.time + TIME_MARGIN / 2, RECOVERY_STEPS);
             self.claim_time(cx, 0);
+        }
+        if cx.config.may_be_restored {
+            self.suspect_restore(&mut cx.rng);
         }
     }
 

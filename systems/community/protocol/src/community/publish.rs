@@ -36,8 +36,8 @@ pub enum PublishError {
     /// The record would have no effect, because another record supersedes it.
     #[error("another message has already had this effect")]
     Superseded,
-    /// The disk has lost data, so the member must synchronize before it publishes again.
-    #[error("this member's disk has lost data; try again when it has synchronized, or after 30 steps")]
+    /// The member may have lost records of its own, so it must synchronize before it publishes again.
+    #[error("this member may lack some of its own messages; try again when it has synchronized, or after 30 steps")]
     Recovering,
     /// The global time has reached its maximum.
     #[error("the community's global time is exhausted")]
@@ -145,13 +145,17 @@ impl Community {
             return Err(PublishError::TimeExhausted);
         }
         let sequence = self.database.last_sequence(self.key, kind.id, u32::MAX).saturating_add(1);
-        let bytes = Draft { kind, members, time: self.time + 1, sequence, payload }.sign(self.id, |it| cx.sign(it));
+        let skip = if kind.is_stored() { self.skip } else { 0 };
+        let time = (self.time + 1 + skip).min(TIME_MAX);
+        let bytes = Draft { kind, members, time, sequence, payload }.sign(self.id, |it| cx.sign(it));
         let record = self.parse(cx, &bytes, Some(self.key)).map_err(|_: ParseError| PublishError::Invalid)?;
         if self.database.is_blacklisted(self.key) {
             return Err(PublishError::Blacklisted);
         } else if !self.database.is_permitted(&record) {
             return Err(PublishError::NotPermitted);
         }
+        self.skip -= skip;
+        self.time = time - 1;
         self.claim_time(cx, if kind.is_stored() { 0 } else { RESERVED_TIMES });
         Ok(record)
     }
