@@ -149,9 +149,11 @@ fn revocation_undoes_the_posts_of_a_disconnected_member() {
     carol.until_it_reads(&["welcome", "thanks", "new status"]);
 }
 
-/// Overwrites the files of `to` in place, so that, as after a rollback of the whole disk, they do not look like copies.
-fn overwrite(from: &Path, to: &Path) {
-    assert!(Command::new("cp").arg("-aT").args([from, to]).status().unwrap().success());
+/// Copies a node's folder, except the file by which a node detects a copy. Copying it back thus leaves no sign, like the
+/// rollback of a whole disk.
+fn copy(folder: &Path, from: &str, to: &str) {
+    let script = format!("mkdir -p {to} && tar -C {from} --exclude disk.origin -c . | tar -C {to} -x");
+    assert!(Command::new("sh").args(["-c", &script]).current_dir(folder).status().unwrap().success());
 }
 
 #[test]
@@ -161,11 +163,11 @@ fn a_restored_member_recovers_its_posts_before_it_posts_again() {
     let alice = Node::start(folder, "create --dir alice");
     let bob = Node::start(folder, &format!("join {} --dir bob", alice.get("join")));
     alice.json(&["post", "kept"]);
-    overwrite(&folder.join("alice"), &folder.join("snapshot"));
+    copy(folder, "alice", "snapshot");
     alice.json(&["post", "lost"]);
     bob.until_it_reads(&["kept", "lost"]);
     drop(alice);
-    overwrite(&folder.join("snapshot"), &folder.join("alice"));
+    copy(folder, "snapshot", "alice");
 
     // Pause Bob, so that Alice cannot catch up before the post starts. Her slow steps outlast the pause.
     signal(bob.process.id(), "STOP");
@@ -184,12 +186,12 @@ fn a_member_that_is_restored_while_no_peer_runs_is_not_blacklisted() {
     let folder = folder.path();
     let alice = Node::start(folder, "create --dir alice");
     alice.json(&["post", "kept"]);
-    overwrite(&folder.join("alice"), &folder.join("snapshot"));
+    copy(folder, "alice", "snapshot");
     let bob = Node::start(folder, &format!("join {} --dir bob", alice.get("join")));
     alice.json(&["post", "--type", "status", "lost"]);
     bob.until_it_reads(&["kept", "lost"]);
     drop((alice, bob));
-    overwrite(&folder.join("snapshot"), &folder.join("alice"));
+    copy(folder, "snapshot", "alice");
 
     let alice = Node::start(folder, "node --dir alice");
     alice.json(&["post", "new"]);
@@ -204,9 +206,9 @@ fn starts_from_one_backup_use_different_global_times() {
     let folder = folder();
     let folder = folder.path();
     drop(Node::start(folder, "create --dir backup"));
-    let times = ["one", "two", "three"].map(|copy| {
-        overwrite(&folder.join("backup"), &folder.join(copy));
-        Node::start(folder, &format!("node --dir {copy}")).json(&["post", copy])["time"].take()
+    let times = ["one", "two", "three"].map(|name| {
+        copy(folder, "backup", name);
+        Node::start(folder, &format!("node --dir {name}")).json(&["post", name])["time"].take()
     });
     assert!(times[0] != times[1] || times[0] != times[2], "{times:?}");
 }

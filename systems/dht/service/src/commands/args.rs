@@ -248,11 +248,11 @@ pub(crate) struct NodeArgs {
     /// Start a ring that admits only invited nodes: see `rumormill ring invite`
     #[arg(long, conflicts_with_all = ["join", "allow"])]
     pub(crate) closed: bool,
-    #[command(flatten)]
-    pub(crate) open: OpenArgs,
     /// Admit only nodes whose keys are in this file, one per line; all nodes of the ring should use the same file
     #[arg(long, value_name = "FILE")]
     pub(crate) allow: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) open: OpenArgs,
     /// Number of replicas of each key: the same on all nodes of a ring [default: as before in --dir, or 3]
     #[arg(long = "replication-factor", alias = "copies", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u8).range(1..=16))]
