@@ -149,8 +149,8 @@ fn revocation_undoes_the_posts_of_a_disconnected_member() {
     carol.until_it_reads(&["welcome", "thanks", "new status"]);
 }
 
-/// Copies a node's folder, except the file by which a node detects a copy. Copying it back thus leaves no sign, like the
-/// rollback of a whole disk.
+/// Copies a node's folder, except the file by which a node detects a copy. Copying it back thus leaves no sign, like
+/// the rollback of a whole disk.
 fn copy(folder: &Path, from: &str, to: &str) {
     let script = format!("mkdir -p {to} && tar -C {from} --exclude disk.origin -c . | tar -C {to} -x");
     assert!(Command::new("sh").args(["-c", &script]).current_dir(folder).status().unwrap().success());

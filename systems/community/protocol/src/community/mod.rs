@@ -249,8 +249,8 @@ impl Community {
 
     /// Assumes that this member's state is an earlier copy, whose original has published more.
     ///
-    /// Until it has synchronized, the member creates no stored record, which could reuse a sequence number. Its peers may
-    /// lack the lost records too, so its next one also skips ahead. The distance is random, since a fixed one would
+    /// Until it has synchronized, the member creates no stored record, which could reuse a sequence number. Its peers
+    /// may lack the lost records too, so its next one also skips ahead. The distance is random, since a fixed one would
     /// repeat the global times of an earlier start from the same copy, and is small enough for peers to accept.
     pub fn suspect_restore(&mut self, rng: &mut Rng) {
         self.recovers_until = self.steps + RECOVERY_STEPS;

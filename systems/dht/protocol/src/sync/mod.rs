@@ -214,8 +214,8 @@ impl State {
         indexes.iter().flat_map(|index| index.values()).any(|entry| entry.version.get(self.device) > self.counter)
     }
 
-    /// Returns whether this folder and that of `device` share history: one device has changed paths in both, or owns one
-    /// and has changed the other.
+    /// Returns whether this folder and that of `device` share history: one device has changed paths in both, or owns
+    /// one and has changed the other.
     #[must_use]
     pub fn is_related_to(&self, device: u64, published: Option<&Index>) -> bool {
         let mut known = BTreeSet::from([self.device]);

@@ -45,8 +45,8 @@ async fn run(args: &NodeArgs) -> CommandResult {
         && !args.open.open
     {
         return Err(Failure::Input(anyhow!(
-            "--wire bitdrizzle has no authentication: anyone who reaches {address} could read and write everything, and \
-             break the ring; add --open to allow that, or listen on loopback"
+            "--wire bitdrizzle has no authentication: anyone who reaches {address} could read and write everything, \
+             and break the ring; add --open to allow that, or listen on loopback"
         )));
     }
     if args.allow_jobs {

@@ -1,7 +1,7 @@
 //! Keeps unrelated folders of one name apart, unless `--name` asks to merge them.
 //!
-//! A device that takes a free name without `--name` writes a claim before its first index. Two devices can take a name at
-//! once, or on both sides of a partition. Each then finds the other's claim before it merges the other's index.
+//! A device that takes a free name without `--name` writes a claim before its first index. Two devices can take a
+//! name at once, or on both sides of a partition. Each then finds the other's claim before it merges the other's index.
 
 use rumormill_dht_protocol::content::Kind;
 use rumormill_dht_protocol::sync::State;

@@ -88,7 +88,7 @@ impl Metadata {
         match stored {
             // A folder that has synchronized nothing, such as one whose name was taken, may get another name.
             Some(stored) if stored.name != metadata.name && !stored.state.index().is_empty() => bail!(
-                "{} is synchronized as {:?}; leave out --name, or move {METADATA} out of it to start under another name",
+                "{} is synchronized as {:?}; leave out --name, or move {METADATA} out of it to use another name",
                 folder.display(),
                 stored.name
             ),

@@ -49,7 +49,8 @@ pub(crate) struct SyncArgs {
     /// The folder, which must exist
     #[arg(value_name = "FOLDER")]
     folder: PathBuf,
-    /// The name under which all devices know the folder; merges it with the ring's folder of that name [default: as before, or the folder's own name]
+    /// The name under which all devices know the folder; merges it with the ring's folder of that name
+    /// [default: as before, or the folder's own name]
     #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     name: Option<String>,
     /// Synchronize once and exit, instead of watching for changes
