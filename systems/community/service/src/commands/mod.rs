@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
-use rumormill_cli::token::TokenArgs;
+use rumormill_cli::token::{OpenArgs, TokenArgs};
 use rumormill_cli::{CommandResult, Context, JsonArgs, Run};
 
 use crate::api::{Grant, NewMessage, Settings};
@@ -39,10 +39,12 @@ pub(crate) struct CommunityCommand {
 #[derive(Subcommand)]
 enum Action {
     /// Create a community, and run the node of its master
-    #[command(after_help = "Example:\n  rumormill community create --dir alice --listen 0.0.0.0:7600")]
+    #[command(after_help = "Example:\n  rumormill community create --dir alice --listen 0.0.0.0:7600 --open")]
     Create(NodeArgs),
     /// Join a community, and run a member's node
-    #[command(after_help = "Example:\n  rumormill community join KEY@192.0.2.1:7600 --dir bob --listen 0.0.0.0:7600")]
+    #[command(
+        after_help = "Example:\n  rumormill community join KEY@192.0.2.1:7600 --dir bob --listen 0.0.0.0:7600 --open"
+    )]
     Join {
         /// The master's key or an IPv8 community id, and the address of any member
         #[arg(value_name = "COMMUNITY@HOST:PORT")]
@@ -86,13 +88,30 @@ enum Action {
     Grant(GrantArgs),
     /// Take permissions away from this node's global time on; the member's later messages are undone
     #[command(after_help = "Example:\n  rumormill community revoke KEY")]
-    Revoke(GrantArgs),
+    Revoke {
+        #[command(flatten)]
+        grant: GrantArgs,
+        #[command(flatten)]
+        force: ForceArgs,
+    },
     /// Let every member post
     #[command(after_help = "Example:\n  rumormill community open")]
     Open(ClientArgs),
     /// Let only members with the permission post, as in a new community
     #[command(after_help = "Example:\n  rumormill community close")]
-    Close(ClientArgs),
+    Close {
+        #[command(flatten)]
+        client: ClientArgs,
+        #[command(flatten)]
+        force: ForceArgs,
+    },
+}
+
+#[derive(Args)]
+struct ForceArgs {
+    /// Go on even if no peer answers, which undoes the valid posts that this node has not seen
+    #[arg(long)]
+    force: bool,
 }
 
 #[derive(Args)]
@@ -103,6 +122,8 @@ struct NodeArgs {
     /// Its UDP address; the HTTP API has the same port on 127.0.0.1 [default: its last one, or 127.0.0.1:7600 and up]
     #[arg(long, value_name = "IP:PORT")]
     listen: Option<SocketAddrV4>,
+    #[command(flatten)]
+    open: OpenArgs,
     /// Another bootstrap peer, which is remembered; may be repeated
     #[arg(long, value_name = "HOST:PORT")]
     peer: Vec<String>,
@@ -156,14 +177,11 @@ fn permission(text: &str) -> Result<Permission, &'static str> {
 }
 
 impl GrantArgs {
-    fn send(self, revoke: bool) -> CommandResult {
+    fn send(self, revoke: bool, force: bool) -> CommandResult {
         let default = if revoke { &Permission::ALL[..] } else { &[Permission::Permit] };
         let permissions = if self.permissions.is_empty() { default.into() } else { self.permissions };
-        let client = Client::find(&self.client)?;
-        if revoke {
-            client.catch_up("this member's messages")?;
-        }
-        client.publish("/v1/grants", &Grant { member: self.member.to_string(), permissions, revoke })
+        let grant = Grant { member: self.member.to_string(), permissions, revoke, force };
+        Client::find(&self.client)?.publish("/v1/grants", &grant)
     }
 }
 
@@ -181,13 +199,13 @@ impl Run for CommunityCommand {
             Action::Read(args) => Client::find(&args.client)?.read(args.all),
             Action::Follow(args) => Client::find(&args.client)?.follow(args.all),
             Action::Undo { id, client } => Client::find(&client)?.undo(&id),
-            Action::Grant(args) => args.send(false),
-            Action::Revoke(args) => args.send(true),
-            Action::Open(client) => Client::find(&client)?.publish("/v1/settings", &Settings { open: true }),
-            Action::Close(client) => {
-                let client = Client::find(&client)?;
-                client.catch_up("the posts of members without the permission")?;
-                client.publish("/v1/settings", &Settings { open: false })
+            Action::Grant(args) => args.send(false, false),
+            Action::Revoke { grant, force } => grant.send(true, force.force),
+            Action::Open(client) => {
+                Client::find(&client)?.publish("/v1/settings", &Settings { open: true, force: false })
+            }
+            Action::Close { client, force } => {
+                Client::find(&client)?.publish("/v1/settings", &Settings { open: false, force: force.force })
             }
         }
     }

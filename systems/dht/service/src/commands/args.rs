@@ -11,6 +11,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use rumormill_net::PeerKey;
 
 use rumormill_cli::JsonArgs;
+use rumormill_cli::token::OpenArgs;
 
 /// `rumormill ring ...`.
 #[derive(Debug, Subcommand)]
@@ -71,15 +72,15 @@ Examples:
     Get(GetArgs),
     /// Keep a folder equal on several devices, in both directions
     #[command(after_help = "\
-Run it on each device with the same name. Of two concurrent edits, one becomes a conflict copy.
+Each further device joins with --name. Of two concurrent edits, one becomes a conflict copy.
 Paths that match .ringignore are left out. With --once, the exit code is 1 if a path failed or a
-mass deletion is held back.
+change is held back.
 Examples:
   rumormill ring sync notes
   rumormill ring sync Documents --name work --once --json")]
     Sync(super::sync::SyncArgs),
 
-    /// List or restore the files that sync has deleted or replaced on this device
+    /// List, restore or remove the files that sync has deleted or replaced on this device
     #[command(
         subcommand,
         after_help = "\
@@ -250,6 +251,8 @@ pub(crate) struct NodeArgs {
     /// Admit only nodes whose keys are in this file, one per line; all nodes of the ring should use the same file
     #[arg(long, value_name = "FILE")]
     pub(crate) allow: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) open: OpenArgs,
     /// Number of replicas of each key: the same on all nodes of a ring [default: as before in --dir, or 3]
     #[arg(long = "replication-factor", alias = "copies", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u8).range(1..=16))]
