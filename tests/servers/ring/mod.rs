@@ -5,6 +5,7 @@ mod files;
 mod from_bitdrizzle;
 mod jobs;
 mod netns;
+mod outages;
 mod prompt;
 mod refusals;
 mod sharing;

@@ -163,7 +163,7 @@ fn cache_eviction_does_not_change_the_run_digest() {
 }
 
 #[test]
-fn rollback_detection_prevents_dot_reuse() {
+fn no_dot_is_reused_after_a_rollback() {
     let reuses = |detected| {
         let disk = |fault| Fault::Disk { peers: one(1), fault };
         let world = World::new(1, 1).at(1_500, disk(DiskFault::Copy)).at(2_500, disk(DiskFault::RollBack { detected }));
@@ -179,5 +179,40 @@ fn rollback_detection_prevents_dot_reuse() {
         });
         dots[1] == dots[2]
     };
-    assert_eq!([reuses(true), reuses(false)], [false, true]);
+    assert_eq!([reuses(true), reuses(false)], [false, false]);
+}
+
+/// Nothing restores lost coverage but a bootstrap, so joins, departures and restarts must pass all of it on.
+#[test]
+fn churn_leaves_no_range_without_coverage() {
+    let mut problems = Vec::new();
+    for seed in 1..=scaled(12, 500) {
+        let (mut rng, copies) = (Rng::new(seed), 1 + seed % 3);
+        let world = World::new(seed, 14).with("founders", 1 + rng.below(4)).with("replication_factor", copies);
+        let mut world = world.set("join_every", Value::Span(Duration::from_millis(1 + rng.below(1_500))));
+        world = world.with("writers", 1).with("operations", rng.below(2) * 100).with("keys", 100);
+        for _ in 0..2 {
+            let (at, peers) = (2_000 + rng.below(30_000), one(5 + rng.below(10) as u32));
+            world = world.at(at, Fault::Crash { peers: peers.clone() });
+            world = world.at(at + rng.below(15_000), Fault::Restart { peers, disk: DiskFate::Kept });
+        }
+        let mut simulation = world.simulation::<Dht>(200, StopRule::TimeLimit);
+        simulation.run_for(Duration::from_secs(10 + rng.below(60)));
+        for peer in some(&mut rng, 2, 12) {
+            simulation.request(peer, Request::Leave);
+            simulation.run_for(Duration::from_millis(rng.below(if seed % 2 == 0 { 30 } else { 3_000 })));
+        }
+        simulation.run();
+        let nodes: Vec<&Dht> = (1..=14).map(|peer| simulation.state(peer).unwrap()).collect();
+        // Keys that a departed node could not hand off are unavailable.
+        if nodes.iter().any(|node| !node.is_member() && !node.key_store().is_empty()) {
+            continue;
+        }
+        for (peer, node) in (1..).zip(nodes) {
+            if node.is_member() && !node.covers_own_range() {
+                problems.push(format!("seed {seed}, N = {copies}: peer {peer}"));
+            }
+        }
+    }
+    assert_eq!(problems, Vec::<String>::new());
 }

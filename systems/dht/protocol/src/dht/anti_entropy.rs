@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use rumormill_core::{Context, PeerId};
 use serde::Serialize;
 
-use super::message::ReplicaBatch;
+use super::message::{COVERS, ReplicaBatch};
 use super::range::Range;
 use super::range_digest::{Compared, LISTED_KEYS_MAX};
 use super::{Dht, Indication, Message, Timer, Versions};
@@ -46,6 +46,8 @@ struct Session {
     tries: u32,
     #[serde(rename = "news")]
     has_new_versions: bool,
+    /// The range whose coverage the peer gets once it has the keys.
+    covered: Option<Range>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -62,6 +64,22 @@ pub(super) enum End {
     Through { has_new_versions: bool },
     /// The peer did not respond, or its response was invalid.
     Silent,
+}
+
+impl Session {
+    fn new(with: PeerId, purpose: Purpose, range: Range) -> Self {
+        Self {
+            with,
+            purpose,
+            ranges: vec![range],
+            fetch: VecDeque::new(),
+            push: VecDeque::new(),
+            in_flight: 0,
+            tries: 0,
+            has_new_versions: false,
+            covered: None,
+        }
+    }
 }
 
 impl Sessions {
@@ -83,17 +101,12 @@ impl Sessions {
 impl Dht {
     /// Starts an anti-entropy session over a range with another node.
     pub(super) fn start_session(&mut self, cx: &mut Context<'_, Self>, with: PeerId, purpose: Purpose, range: Range) {
-        let session = Session {
-            with,
-            purpose,
-            ranges: vec![range],
-            fetch: VecDeque::new(),
-            push: VecDeque::new(),
-            in_flight: 0,
-            tries: 0,
-            has_new_versions: false,
-        };
-        self.send_next_request(cx, session);
+        self.send_next_request(cx, Session::new(with, purpose, range));
+    }
+
+    /// Starts a session that gives another node the keys of a covered range, and then its coverage.
+    pub(super) fn start_coverage_session(&mut self, cx: &mut Context<'_, Self>, with: PeerId, range: Range) {
+        self.send_next_request(cx, Session { covered: Some(range), ..Session::new(with, Purpose::HandOver, range) });
     }
 
     /// Sends the session's next request, or ends the session if nothing is left.
@@ -109,6 +122,8 @@ impl Dht {
             Message::Take { ticket, copies }
         } else if let Some(&range) = session.ranges.last() {
             Message::Compare { ticket, range, sum: self.key_store.digest(range) }
+        } else if let Some(range) = session.covered {
+            Message::Compare { ticket: ticket | COVERS, range, sum: self.key_store.digest(range) }
         } else {
             return self.end_session(cx, &session, End::Through { has_new_versions: session.has_new_versions });
         };
@@ -145,7 +160,11 @@ impl Dht {
 
     /// Queues the subranges and keys that differ according to the peer's response.
     pub(super) fn handle_compared(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64, answer: Compared) {
-        let Some(mut session) = self.answered(from, ticket) else { return };
+        let Some(mut session) = self.answered(from, ticket & !COVERS) else { return };
+        if ticket & COVERS != 0 {
+            session.covered = None;
+            return self.send_next_request(cx, session);
+        }
         let difference = session.ranges.pop().and_then(|range| self.key_store.differ(range, answer));
         let Some(difference) = difference.filter(|it| session.ranges.len() + it.ranges.len() <= RANGES_MAX) else {
             cx.indicate(Indication::Misbehaved { peer: from, why: "a response that does not match the range digests" });
@@ -195,9 +214,7 @@ impl Dht {
     /// Merges the versions that an anti-entropy initiator pushed, and acknowledges them.
     pub(super) fn take(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64, copies: ReplicaBatch) {
         for (key, versions) in copies.received(cx.now) {
-            if self.repair(cx, key, versions) {
-                self.note_handoff();
-            }
+            self.repair(cx, key, versions);
         }
         cx.send(from, Message::Taken { ticket });
     }

@@ -35,8 +35,8 @@ pub struct Config {
     /// Anti-entropy interval: about how often an owner reconciles its range with its replicas.
     #[doc(alias = "anti_entropy")]
     pub sync_every: Duration,
-    /// Tombstone retention: the minimum time that deleted keys are remembered. A node that was down for longer must
-    /// return with an empty disk, or it resurrects deleted values.
+    /// Tombstone retention: the minimum time that deleted keys are remembered, by default for ever. With a limit, a
+    /// node that returns with an older disk resurrects deleted values.
     #[doc(alias = "tombstone")]
     pub remember_deleted: Duration,
     /// Maximum time that a leaving node spends handing off its keys.
@@ -101,7 +101,7 @@ impl Config {
             sync_every: span(parameters, "sync_every", Duration::from_secs(2))?,
             remember_deleted: match injected_bug(parameters)? {
                 Some(InjectedBug::ForgetsTombstones) => Duration::from_millis(100),
-                _ => span(parameters, "tombstone_ttl", Duration::from_secs(24 * 60 * 60))?,
+                _ => span(parameters, "tombstone_ttl", Duration::MAX)?,
             },
             leave_within: span(parameters, "leave_within", Duration::from_secs(30))?,
             load: load::Config::from_parameters(parameters)?,

@@ -2,31 +2,42 @@
 //!
 //! When all replicas of a range are down, the ring closes around them, and the range's new owner has none of its keys.
 //! So each node durably records the arc, ending at itself, whose keys it has received. Coverage begins at a ring's
-//! founder and spreads only with the data: from an owner to its replicas, from a replica to a new owner, and from a
-//! leaving node to its successor. A read that finds nothing succeeds only if a node that covers the key has answered.
+//! founder and spreads only with the data: from an owner to its replicas, from a replica to a new owner, and with a
+//! handoff. A read that finds nothing succeeds only if a node that covers the key has answered, however long that takes.
 //!
-//! With one copy of each key, or with virtual nodes, every node counts as covering everything.
+//! With virtual nodes, every node counts as covering everything.
 
-use rumormill_core::{Context, Instant};
+use std::sync::Arc;
+use std::time::Duration;
+
+use rumormill_core::Context;
 use serde::{Deserialize, Serialize};
 
-use super::owned_ranges::LEASE_ROUNDS;
-use super::{Dht, InjectedBug, Range};
+use super::range::next;
+use super::{Dht, InjectedBug, PreferenceList, Range};
 use crate::ring::Id;
 
-/// The disk key of the [`Record`].
-const KEY: &[u8] = b"coverage";
+/// Returns the disk key of the [`Record`]. Releases up to 0.1.3 did not maintain the usual one with a single replica.
+const fn disk_key(copies: usize) -> &'static [u8] {
+    if copies == 1 { b"coverage/1" } else { b"coverage" }
+}
+
+/// The disk key of [`Coverage::fragments`].
+const FRAGMENTS: &[u8] = b"coverage/fragments";
+
+/// Maximum number of fragments. Further ones are dropped, so that their absent keys stay unavailable.
+const FRAGMENTS_MAX: usize = 256;
 
 /// A node's record of the key ranges for which its data is complete.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Coverage {
     record: Record,
+    /// The ranges that were handed to this node, and do not adjoin its arc. They go on to their owners.
+    fragments: Vec<Range>,
     /// The arc of the ring for which the node has completed anti-entropy since it last started.
     synchronized: Record,
     /// The number of ring members that a restarted node must know before it accepts client operations.
     awaited: usize,
-    /// When the node first noticed that its data for its owned range is incomplete.
-    gap_since: Option<Instant>,
     /// Whether the node has just joined for the first time, and has not yet received all keys of its own range.
     is_new: bool,
 }
@@ -61,36 +72,87 @@ impl Record {
 }
 
 impl Dht {
-    /// Loads the coverage record. Call this after the ring has started. A bootstrap node covers the whole ring.
+    /// Loads the coverage record. Call this after the ring has started.
     pub(super) fn load_coverage(&mut self, cx: &mut Context<'_, Self>, was_member: bool) {
         let me = self.ring.node().id();
-        let stored = cx.stored(KEY).and_then(|bytes| postcard::from_bytes::<Record>(&bytes).ok());
+        let bytes = cx.stored(disk_key(cx.config.copies));
+        let stored = bytes.as_ref().and_then(|bytes| postcard::from_bytes::<Record>(bytes).ok());
         self.coverage.record = stored.unwrap_or_default();
         let record = match stored.filter(|record| record.me == me) {
-            Some(record) if !self.is_member() => record,
-            // This arm also handles a disk written by an older release, which has no coverage record.
-            _ => Record { me, after: (self.is_member() || was_member).then_some(me), quorum: 1 },
+            _ if self.is_member() => Record { me, after: Some(self.initial_coverage(cx)), quorum: 1 },
+            Some(record) => record,
+            // A member without a record has the disk of an older release.
+            None => Record { me, after: (was_member && bytes.is_none()).then_some(me), quorum: 1 },
         };
+        let fragments = cx.stored(FRAGMENTS).and_then(|bytes| postcard::from_bytes(&bytes).ok());
+        self.coverage.fragments = fragments.unwrap_or_default();
+        if stored.is_none_or(|record| record.me != me) {
+            self.set_fragments(cx, Vec::new());
+        }
         self.coverage.awaited = record.quorum;
         self.coverage.synchronized.me = me;
         self.coverage.is_new = record.after.is_none() && !was_member;
         self.set_coverage(cx, record);
     }
 
+    /// Returns the start of the arc that a bootstrap node replicates, which is the whole ring if it is alone.
+    fn initial_coverage(&self, cx: &mut Context<'_, Self>) -> Id {
+        let (me, mut nodes) = (self.ring.node(), Arc::default());
+        cx.embed(|cx| nodes = self.ring.bootstrap_nodes(cx));
+        match nodes.binary_search(&me) {
+            Ok(at) if nodes.len() > cx.config.copies => nodes[(at + nodes.len() - cx.config.copies) % nodes.len()].id(),
+            _ => me.id(),
+        }
+    }
+
     fn set_coverage(&mut self, cx: &mut Context<'_, Self>, record: Record) {
         if std::mem::replace(&mut self.coverage.record, record) != record {
-            cx.write(KEY.to_vec(), postcard::to_stdvec(&record).ok());
+            cx.write(disk_key(cx.config.copies).to_vec(), postcard::to_stdvec(&record).ok());
         }
+    }
+
+    fn set_fragments(&mut self, cx: &mut Context<'_, Self>, fragments: Vec<Range>) {
+        if self.coverage.fragments != fragments {
+            cx.save(FRAGMENTS, &fragments);
+            self.coverage.fragments = fragments;
+        }
+    }
+
+    /// Adds to the covered arc those of `ranges` and `fragments` that adjoin it, and keeps the other fragments.
+    fn merge_coverage(&mut self, cx: &mut Context<'_, Self>, ranges: &[Range], mut fragments: Vec<Range>) {
+        if !self.tracks_coverage(cx) {
+            return;
+        }
+        let mut record = self.coverage.record;
+        while ranges.iter().chain(&fragments).any(|&range| record.extend(range)) {}
+        fragments.retain(|&fragment| !record.arc().is_some_and(|arc| arc.contains(fragment)));
+        self.set_coverage(cx, record);
+        self.set_fragments(cx, fragments);
     }
 
     fn tracks_coverage(&self, cx: &Context<'_, Self>) -> bool {
         let is_injected = cx.config.flaw == Some(InjectedBug::NoCoverage);
-        cx.config.copies > 1 && self.ring.virtual_nodes().nth(1).is_none() && !is_injected
+        self.ring.virtual_nodes().nth(1).is_none() && !is_injected
     }
 
     pub(super) fn covered(&self, cx: &Context<'_, Self>) -> Option<Range> {
         let me = self.ring.node().id();
         if self.tracks_coverage(cx) { self.coverage.record.arc() } else { Some(Range { after: me, upto: me }) }
+    }
+
+    /// Returns the fragments and the covered arc, or nothing if every node counts as covering everything.
+    pub(super) fn covered_ranges(&self, cx: &Context<'_, Self>) -> impl Iterator<Item = Range> + use<'_> {
+        let arc = self.coverage.record.arc().filter(|_| self.tracks_coverage(cx));
+        self.coverage.fragments.iter().copied().chain(arc)
+    }
+
+    /// Returns a covered range whose beginning must be handed off: a fragment that this node does not own, or an arc that
+    /// is longer than what it replicates.
+    pub(super) fn misplaced_coverage(&self, cx: &Context<'_, Self>, lease: Duration) -> Option<Range> {
+        self.covered_ranges(cx).find(|range| {
+            let (first, is_arc) = (next(range.after), range.upto == self.coverage.record.me);
+            if is_arc { !self.is_responsible(cx.now, lease, first) } else { !self.ring.owns(first) }
+        })
     }
 
     /// Returns the longest suffix of `range` for which this node has every key.
@@ -125,57 +187,61 @@ impl Dht {
         self.set_coverage(cx, Record { quorum, ..record });
     }
 
-    /// Records that this node has all keys in `ranges`, and trims its coverage to `reach`, the arc that it replicates.
-    pub(super) fn extend_coverage(&mut self, cx: &mut Context<'_, Self>, ranges: &[Range], reach: Option<Range>) {
-        let mut record = self.coverage.record;
-        while ranges.iter().any(|&range| record.extend(range)) {}
+    /// Records that this node has all keys in `ranges`.
+    pub(super) fn extend_coverage(&mut self, cx: &mut Context<'_, Self>, ranges: &[Range]) {
+        self.merge_coverage(cx, ranges, self.coverage.fragments.clone());
         while ranges.iter().any(|&range| self.coverage.synchronized.extend(range)) {}
-        if let Some(reach) = reach.filter(|&reach| record.arc().is_some_and(|arc| arc.contains(reach))) {
-            record.after = Some(reach.after);
-        }
-        if self.tracks_coverage(cx) {
-            self.set_coverage(cx, record);
+        if !self.tracks_coverage(cx) || self.covers_own_range() {
+            self.coverage.is_new = false;
         }
     }
 
-    /// Shrinks the covered arc after this node has dropped the keys up to `upto`, or all keys if `upto` is `None`.
-    pub(super) fn uncover(&mut self, cx: &mut Context<'_, Self>, upto: Option<Id>) {
-        let record = self.coverage.record;
-        match upto.filter(|&upto| upto != record.me) {
-            Some(upto) if !record.arc().is_some_and(|arc| arc.has(upto)) => {}
-            Some(upto) => self.set_coverage(cx, Record { after: Some(upto), ..record }),
-            None => self.set_coverage(cx, Record { after: None, quorum: 1, ..record }),
+    /// Whether this node has received every key of the range that it owns, and so can report one as missing.
+    #[must_use]
+    pub fn covers_own_range(&self) -> bool {
+        let Some(arc) = self.coverage.record.arc() else { return false };
+        PreferenceList::all(&self.ring).any(|own| arc.contains(own.range))
+    }
+
+    /// Takes over the coverage of a range whose keys were handed off to this node, and passes it on to its replicas.
+    pub(super) fn take_coverage(&mut self, cx: &mut Context<'_, Self>, range: Range) {
+        let (before, mut fragments) = (self.coverage.record, self.coverage.fragments.clone());
+        let (mut own, mut rest) = (None, Some(range));
+        if range.has(before.me) {
+            (own, rest) = (Some(Range { upto: before.me, ..range }), range.rest(before.me));
         }
+        if let Some(rest) = rest
+            && fragments.len() < FRAGMENTS_MAX
+            && !fragments.contains(&rest)
+        {
+            fragments.push(rest);
+        }
+        self.merge_coverage(cx, own.as_slice(), fragments);
+        if self.coverage.record != before {
+            self.moved(cx);
+        }
+    }
+
+    /// Gives up the coverage of `range`, which is the beginning of the arc or of a fragment.
+    pub(super) fn uncover(&mut self, cx: &mut Context<'_, Self>, range: Range) {
+        let rest = |covered: Range| match covered {
+            _ if covered.after != range.after => Some(covered),
+            _ if range.contains(covered) => None,
+            _ => covered.rest(range.upto),
+        };
+        let record = self.coverage.record;
+        self.set_coverage(cx, Record { after: record.arc().and_then(rest).map(|arc| arc.after), ..record });
+        self.set_fragments(cx, self.coverage.fragments.iter().copied().filter_map(rest).collect());
+    }
+
+    /// Gives up all coverage, after this node has left the ring.
+    pub(super) fn clear_coverage(&mut self, cx: &mut Context<'_, Self>) {
+        self.set_coverage(cx, Record { after: None, quorum: 1, ..self.coverage.record });
+        self.set_fragments(cx, Vec::new());
     }
 
     pub(super) const fn is_new(&self) -> bool {
         self.coverage.is_new
-    }
-
-    /// Records that a handoff to this node is still in progress.
-    pub(super) fn note_handoff(&mut self) {
-        if self.coverage.is_new {
-            self.coverage.gap_since = None;
-        }
-    }
-
-    /// Returns whether to stop waiting for the missing keys of an owned range. An established node waits for the
-    /// tombstone retention time, after which a replica may no longer return with its data. A new node waits only long
-    /// enough for handoffs: if several nodes joined at adjacent positions, no replica may have complete data for it.
-    pub(super) fn gives_up_on(&mut self, cx: &mut Context<'_, Self>, own: Range) -> bool {
-        if self.covered_part(cx, own) == Some(own) {
-            (self.coverage.gap_since, self.coverage.is_new) = (None, false);
-            return false;
-        }
-        let waited = cx.now.since(*self.coverage.gap_since.get_or_insert(cx.now));
-        if self.coverage.is_new {
-            return waited > cx.config.sync_every * LEASE_ROUNDS * 3;
-        }
-        let gives_up = waited > cx.config.remember_deleted;
-        if gives_up {
-            cx.warn("no replica of some keys has come back; from now on they read as missing");
-        }
-        gives_up
     }
 }
 

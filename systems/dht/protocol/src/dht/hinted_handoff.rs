@@ -4,6 +4,8 @@
 //! sends them to the current preference list and deletes them only when every replica has them. One mechanism thus
 //! implements Dynamo's hinted handoff, DHash's global maintenance and a graceful leave, in which all keys are handed
 //! off. A leaving node stores nothing for others, so nodes that leave together never count each other as copies.
+//!
+//! Coverage is handed off in the same way, to one node, which first receives the covered keys.
 
 use std::time::Duration;
 
@@ -39,7 +41,7 @@ struct Leaving {
     left: Option<Range>,
 }
 
-/// The handoff of a contiguous range of keys that share an owner.
+/// The handoff of a contiguous range of keys that share an owner, or of a range's coverage.
 #[derive(Clone, Debug, Serialize)]
 struct Job {
     /// The first key to hand off.
@@ -51,6 +53,14 @@ struct Job {
     open: usize,
     #[serde(rename = "silent")]
     has_failed_session: bool,
+    /// The covered range that begins at `key`, if the job hands off coverage.
+    covered: Option<Range>,
+}
+
+impl Job {
+    const fn new(key: Id, since: Instant, covered: Option<Range>) -> Self {
+        Self { key, since, range: None, open: 0, has_failed_session: false, covered }
+    }
 }
 
 impl Dht {
@@ -77,31 +87,60 @@ impl Dht {
             return;
         }
         self.handoff.job = None;
+        let mut covered = None;
         let first_key = match self.handoff.leaving {
             Some(leaving) if cx.now >= leaving.until => return self.depart(cx),
             Some(leaving) => {
                 let first = leaving.left.and_then(|left| self.key_store.fingerprints(left).next());
-                let Some((key, _)) = first else { return self.depart(cx) };
+                let Some((key, _)) = first else { return self.pass_coverage_to_successor(cx) };
                 key
             }
             None if self.collection.is_some() => return,
             // A new member waits one lease period, so that owners can announce which ranges it replicates.
-            None if self.member_since.is_none_or(|since| cx.now.since(since) < lease) => return,
+            None if self.member_since.is_none_or(|since| cx.config.copies > 1 && cx.now.since(since) < lease) => return,
             None => {
-                let all = Range { after: before(self.handoff.next), upto: before(self.handoff.next) };
-                let some: Vec<Id> = self.key_store.fingerprints(all).map(|(key, _)| key).take(SCAN_KEYS_MAX).collect();
-                let Some(&last) = some.last() else { return };
-                let first_key = some.into_iter().find(|&key| !self.is_responsible(cx.now, lease, key));
-                self.handoff.next = next(first_key.unwrap_or(last));
-                let Some(key) = first_key else { return };
+                covered = self.misplaced_coverage(cx, lease);
+                let start = covered.map(|range| next(range.after));
+                let Some(key) = start.or_else(|| self.next_misplaced_key(cx, lease)) else { return };
                 key
             }
         };
-        self.handoff.job = Some(Job { key: first_key, since: cx.now, range: None, open: 0, has_failed_session: false });
+        self.handoff.job = Some(Job::new(first_key, cx.now, covered));
         match PreferenceList::own(&self.ring, first_key) {
             Some(own) => self.hand_off(cx, first_key, &own.nodes),
             None => self.drive(cx, |ring, cx| ring.on_request(cx, ring::Request::Lookup(first_key))),
         }
+    }
+
+    /// Whether a key must go. A covered one stays until its coverage has been handed off.
+    fn is_misplaced(&self, cx: &Context<'_, Self>, lease: Duration, key: Id) -> bool {
+        !self.is_responsible(cx.now, lease, key) && !self.covered_ranges(cx).any(|range| range.has(key))
+    }
+
+    fn next_misplaced_key(&mut self, cx: &Context<'_, Self>, lease: Duration) -> Option<Id> {
+        let all = Range { after: before(self.handoff.next), upto: before(self.handoff.next) };
+        let some: Vec<Id> = self.key_store.fingerprints(all).map(|(key, _)| key).take(SCAN_KEYS_MAX).collect();
+        let &last = some.last()?;
+        let first_key = some.into_iter().find(|&key| self.is_misplaced(cx, lease, key));
+        self.handoff.next = next(first_key.unwrap_or(last));
+        first_key
+    }
+
+    /// Hands a leaving node's next covered range to the first successor that stays. Departs if there is none of either.
+    fn pass_coverage_to_successor(&mut self, cx: &mut Context<'_, Self>) {
+        let mut successors = self.ring.neighbors().successors().iter().map(|node| node.peer());
+        let successor = successors.find(|peer| !self.handoff.skipped.contains(peer));
+        let range = self.covered_ranges(cx).next();
+        match (successor, range) {
+            (Some(successor), Some(range)) => self.pass_coverage(cx, successor, range),
+            _ => self.depart(cx),
+        }
+    }
+
+    fn pass_coverage(&mut self, cx: &mut Context<'_, Self>, to: PeerId, range: Range) {
+        let job = Job::new(next(range.after), cx.now, Some(range));
+        self.handoff.job = Some(Job { range: Some((range, self.key_store.digest(range))), open: 1, ..job });
+        self.start_coverage_session(cx, to, range);
     }
 
     /// Continues the handoff that starts at `key` once its lookup has returned `owners`: sends them the stored keys
@@ -117,6 +156,15 @@ impl Dht {
         if replicas.is_empty() {
             // No other node can take the keys.
             return self.depart(cx);
+        }
+        if let Some(covered) = job.covered {
+            // A replica keeps its arc, but a fragment is of use only to its owner.
+            let stays = owner.peer() == cx.me || (replicas.contains(&cx.me) && covered.upto == self.ring.node().id());
+            if stays || range.has(self.ring.node().id()) {
+                self.handoff.job = None;
+                return;
+            }
+            return self.pass_coverage(cx, owner.peer(), if range.contains(covered) { covered } else { range });
         }
         if replicas.contains(&cx.me) {
             // This node is one of the key's replicas, although the owner has not announced that yet, so keep the key.
@@ -142,20 +190,23 @@ impl Dht {
         if job.open > 0 {
             return;
         }
-        let Some(Job { range: Some((range, sum)), has_failed_session, .. }) = self.handoff.job.take() else { return };
+        let Some(Job { range: Some((range, sum)), has_failed_session, covered, .. }) = self.handoff.job.take() else {
+            return;
+        };
         // If keys in the range changed during the handoff, some replicas may lack those changes.
         let is_done = !has_failed_session && self.key_store.digest(range) == sum;
-        if let Some(leaving) = &mut self.handoff.leaving {
+        if covered.is_some() {
+            if !has_failed_session {
+                self.uncover(cx, range);
+            }
+        } else if let Some(leaving) = &mut self.handoff.leaving {
             if is_done {
                 leaving.left = leaving.left.filter(|left| left.has(range.upto)).and_then(|left| left.rest(range.upto));
             }
         } else if is_done && self.collection.is_none() {
             let lease = cx.config.sync_every * LEASE_ROUNDS;
             let handed_off = self.key_store.fingerprints(range).map(|(key, _)| key);
-            let handed_off: Vec<Id> = handed_off.filter(|key| !self.is_responsible(cx.now, lease, *key)).collect();
-            if let Some(&last) = handed_off.last() {
-                self.uncover(cx, Some(last));
-            }
+            let handed_off: Vec<Id> = handed_off.filter(|&key| self.is_misplaced(cx, lease, key)).collect();
             handed_off.into_iter().for_each(|key| self.key_store.drop(cx, key));
             self.handoff.next = next(range.upto);
         }
@@ -177,17 +228,8 @@ impl Dht {
 
     /// Leaves the ring. Keys that were handed off are deleted, and the others stay on disk.
     fn depart(&mut self, cx: &mut Context<'_, Self>) {
-        let HintedHandoff { leaving: Some(Leaving { left, .. }), skipped, .. } = std::mem::take(&mut self.handoff)
-        else {
-            return;
-        };
+        let Some(Leaving { left, .. }) = std::mem::take(&mut self.handoff).leaving else { return };
         self.sessions.stop(Purpose::HandOver);
-        let is_complete = left.is_none_or(|left| self.key_store.fingerprints(left).next().is_none());
-        let successor =
-            self.ring.neighbors().successors().iter().map(|node| node.peer()).find(|peer| !skipped.contains(peer));
-        if let (true, Some(successor), Some(range)) = (is_complete, successor, self.covered(cx)) {
-            cx.send(successor, Message::Charge { range, whole: true });
-        }
         let handed: Vec<Id> = self.key_store.keys().collect();
         for key in handed.into_iter().filter(|&key| left.is_none_or(|left| !left.has(key))) {
             self.key_store.drop(cx, key);

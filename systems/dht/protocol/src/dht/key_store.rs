@@ -225,7 +225,7 @@ impl KeyStore {
             if now.since(summary.deleted) > remember {
                 summary.fingerprint = HIDDEN;
             }
-            if now.since(summary.deleted) > remember * 2 {
+            if now.since(summary.deleted) > remember.saturating_mul(2) {
                 gone.push(*key);
             }
         }

@@ -14,9 +14,12 @@ use crate::ring::{self, Id};
 /// The ticket bit that marks a [`Message::Crowded`] as a quota refusal. Adding a variant would be a breaking change.
 pub(super) const OVER_QUOTA: u64 = 1 << 63;
 
-/// The ticket bit that marks a [`Message::Have`] as coming from a newly joined node. It distinguishes data that is
-/// incomplete because of a join from data that is incomplete because other nodes are down.
+/// The ticket bit of a [`Message::Have`] that lets a write proceed although the sender's data is incomplete. A newly
+/// joined node sets it, because a growing ring must accept writes, and so does a key's only replica.
 pub(super) const IS_NEW: u64 = 1 << 63;
+
+/// The ticket bit that marks a [`Message::Compare`] as the end of a handoff from a node that had every key of the range.
+pub(super) const COVERS: u64 = 1 << 63;
 
 /// A message between nodes. `ticket` is a request ID, which the response echoes. It identifies a call at its
 /// coordinator, or a request in an anti-entropy session.
@@ -36,7 +39,7 @@ pub enum Message {
     /// Read response: the replica's versions of the key.
     #[doc(alias = "read_response")]
     Have {
-        /// The request ID. Its highest bit is set if the sender has just joined the ring for the first time.
+        /// The request ID. Its highest bit is set if the sender has just joined the ring, or is the only replica.
         ticket: u64,
         /// The sender's versions.
         copy: ReplicaState,
@@ -102,7 +105,7 @@ pub enum Message {
     /// Anti-entropy request: the sender's digest of a range.
     #[doc(alias = "anti_entropy")]
     Compare {
-        /// The session's ticket.
+        /// The session's ticket. Its highest bit is set if the sender has handed off every key of the range.
         ticket: u64,
         /// The range.
         range: Range,

@@ -58,6 +58,9 @@ use coordinator::{Caller, Operation};
 /// Maximum size of a value in bytes. Larger values are stored in blocks: see [`Request::PutBlock`].
 pub const VALUE_MAX: usize = 4096;
 
+/// The disk key that marks a former member, which serves by itself if it finds no peer. A restore must leave it out.
+pub const MEMBER_RECORD: &[u8] = b"ring/member";
+
 /// The name of the progress target, which counts the finished calls of the synthetic load.
 pub const TARGET: &str = "operations";
 
@@ -164,7 +167,7 @@ impl Dht {
                 ring::Indication::Left => {
                     self.member_since = None;
                     self.forget_owned_ranges();
-                    self.uncover(cx, None);
+                    self.clear_coverage(cx);
                     self.show_replicas(cx);
                     cx.indicate(Indication::Left { behind: self.key_store.len() });
                 }
@@ -215,6 +218,9 @@ impl Dht {
             Message::Charge { range, whole } => self.handle_replica_assignment(cx, from, range, whole),
             Message::Compare { ticket, range, sum } => {
                 cx.send(from, Message::Compared { ticket, answer: self.key_store.compare(range, sum) });
+                if ticket & message::COVERS != 0 {
+                    self.take_coverage(cx, range);
+                }
             }
             Message::Compared { ticket, answer } => self.handle_compared(cx, from, ticket, answer),
             Message::Fetch { ticket, keys } => self.fetch(cx, from, ticket, keys),

@@ -182,25 +182,15 @@ impl Dht {
     }
 
     /// Completes a round, after which this node has every version that its replicas store in `ranges`.
-    fn complete_round(&mut self, cx: &mut Context<'_, Self>, ranges: Vec<Range>, mut covered: Vec<Range>) {
-        covered.extend(ranges.iter().copied().filter(|&own| self.gives_up_on(cx, own)));
+    fn complete_round(&mut self, cx: &mut Context<'_, Self>, ranges: Vec<Range>, covered: Vec<Range>) {
         self.owned_ranges.complete = ranges;
         self.update_coverage(cx, covered);
     }
 
-    /// Adds `ranges` and the fully replicated ranges to this node's coverage (the arc for which it has every key), then
-    /// trims the coverage to the arc that this node replicates.
+    /// Adds `ranges` and the fully replicated ranges to this node's coverage (the arc for which it has every key).
     fn update_coverage(&mut self, cx: &mut Context<'_, Self>, mut ranges: Vec<Range>) {
-        let owners = &self.owned_ranges.owners;
-        ranges.extend(owners.values().filter_map(|replicated| replicated.complete));
-        // The full arc that this node replicates is known only once each preceding owner has announced its range.
-        let own = PreferenceList::all(&self.ring).next().map(|own| own.range);
-        let further = |arc: Range, _| {
-            let longer = Range { after: owners.get(&arc.after)?.range.after, ..arc };
-            longer.contains(arc).then_some(longer)
-        };
-        let reach = own.and_then(|own| (1..cx.config.copies).try_fold(own, further));
-        self.extend_coverage(cx, &ranges, reach);
+        ranges.extend(self.owned_ranges.owners.values().filter_map(|replicated| replicated.complete));
+        self.extend_coverage(cx, &ranges);
     }
 
     /// Handles a range announcement: an owner's replica assignment, or a replica's coverage report.

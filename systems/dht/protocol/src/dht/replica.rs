@@ -22,7 +22,7 @@ impl Dht {
     ) {
         let (copy, whole) = (self.replica_state(cx, key), self.has_complete_data(cx, key));
         let route = theirs.map_or(Route::Right, |theirs| self.check_view(cx, key, theirs));
-        let ticket = if self.is_new() { ticket | IS_NEW } else { ticket };
+        let ticket = if self.is_new() || cx.config.copies == 1 { ticket | IS_NEW } else { ticket };
         self.send_or_handle(cx, from, Message::Have { ticket, copy, whole, route });
     }
 

@@ -23,7 +23,7 @@ pub const SIBLINGS_MAX: usize = 8;
 const MERGED_MAX: usize = 33;
 
 /// Maximum number of actors in a [`VersionVector`]. Each replica that coordinates a write to the key adds one. Beyond
-/// the limit, the actor with the fewest writes is pruned.
+/// the limit, the actor with the oldest last write is pruned.
 const ACTORS_MAX: usize = 64;
 
 /// The ID of a version vector entry, under which a replica numbers its writes to one key. A replica that loses its
@@ -36,7 +36,7 @@ pub struct Actor(pub u64);
 pub struct Dot {
     /// The actor that assigned this dot.
     pub actor: Actor,
-    /// The actor's counter, starting at 1.
+    /// The actor's counter. It is at least 1, and at least the actor's clock reading in nanoseconds.
     pub count: u64,
 }
 
@@ -119,7 +119,7 @@ impl VersionVector {
         }
     }
 
-    /// Enforces the size limit by pruning the actors with the fewest writes. Actors matching `except` are kept.
+    /// Enforces the size limit by pruning the actors with the oldest last writes. Actors matching `except` are kept.
     fn trim(&mut self, except: impl Fn(Actor) -> bool) {
         while self.0.len() > ACTORS_MAX
             && let Some(least) = self.0.iter().filter(|dot| !except(dot.actor)).min_by_key(|dot| (dot.count, dot.actor))
@@ -339,7 +339,8 @@ impl Versions {
         self.seen.join(&seen);
         if let Some((value, keep_for)) = value.filter(|_| self.siblings.iter().all(|sibling| sibling.call != call)) {
             let until = keep_for.map(|span| now + span);
-            let dot = Dot { actor, count: self.seen.count(actor) + 1 };
+            // The counter follows the clock, so that a replica whose disk was rolled back unnoticed reuses no dot.
+            let dot = Dot { actor, count: (self.seen.count(actor) + 1).max(now.as_nanos()) };
             self.seen.see(dot);
             self.siblings.push(Sibling { dot, call, value, until });
             self.siblings.sort_unstable_by_key(|sibling| sibling.dot);

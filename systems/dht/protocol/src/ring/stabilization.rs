@@ -1,5 +1,7 @@
 //! Ring maintenance for each virtual node: bootstrap, join, stabilize, notify and leave.
 
+use std::sync::Arc;
+
 use rumormill_core::{Context, PeerId};
 
 use super::chord::{Neighbors, Rectified, SUCCESSORS_MAX};
@@ -36,12 +38,17 @@ impl Ring {
         cx.set_timer(cx.config.join_every.saturating_mul(newcomers), Timer::Join);
     }
 
-    /// Starts as one of the bootstrap nodes, which all know each other.
-    fn bootstrap(&mut self, cx: &mut Context<'_, Self>) {
+    /// Returns the bootstrap nodes, in ring order.
+    pub(crate) fn bootstrap_nodes(&self, cx: &Context<'_, Self>) -> Arc<[Node]> {
         let place = (self.seat.peerid as usize - 1).min(cx.neighbors.len());
         let (before, after) = cx.neighbors.split_at(place);
         let ids = before.iter().chain(std::iter::once(&cx.me)).chain(after).copied();
-        let table = cx.config.table(cx.me, self.seat.peerid, ids);
+        cx.config.table(cx.me, self.seat.peerid, ids)
+    }
+
+    /// Starts as one of the bootstrap nodes, which all know each other.
+    fn bootstrap(&mut self, cx: &mut Context<'_, Self>) {
+        let table = self.bootstrap_nodes(cx);
         if cx.config.overlay == Overlay::Kademlia {
             self.buckets.begin(self.node(), &table, cx.config.kademlia.bucket, &mut cx.rng);
             return self.become_member(cx);

@@ -214,7 +214,8 @@ impl Dht {
             Operation::Sign { name, value, keep_for } => {
                 let last = call.found.signed().map_or(0, |(number, _)| number);
                 let number = cx.now.as_nanos().max(last.saturating_add(1));
-                let keep_for = if value.is_some() { *keep_for } else { Some(cx.config.remember_deleted) };
+                // A deletion never expires, because anyone who kept the old value could then replay it.
+                let keep_for = if value.is_some() { *keep_for } else { None };
                 let signed = Signed::new(cx, *name, number, value.clone());
                 call.operation =
                     Operation::Keep(Versions::of_signed(number, &signed, keep_for.map(|span| cx.now + span)));
