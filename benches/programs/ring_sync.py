@@ -65,7 +65,7 @@ def wait_until(condition: Callable[[], bool]) -> None:
 def start_ours(devices: Devices) -> Callable[[], object]:
     join: list[str] = []
     for device, folder in enumerate(devices.folders):
-        options = ["--json", f"--listen={ADDRESSES[device]}:7300", f"--dir={folder.parent}/node", *join]
+        options = ["--json", "--open", f"--listen={ADDRESSES[device]}:7300", f"--dir={folder.parent}/node", *join]
         node = devices.start(device, [RUMORMILL, "ring", "node", *options], subprocess.PIPE)
         assert node.stdout is not None
         join = [f"--join={json.loads(node.stdout.readline())['contact']}"]

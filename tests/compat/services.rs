@@ -219,6 +219,17 @@ fn backups_from_a_release_can_be_restored() {
 }
 
 #[test]
+fn a_ring_backup_restores_the_access_of_its_node() {
+    let directory = folder();
+    fs::copy(fixture::path("ring-closed.backup"), directory.path().join("backup")).unwrap();
+    run(directory.path(), ["ring", "restore", "backup", "--dir", "ring"]).expect(0);
+    let node = Server::start(directory.path(), "ring node --dir ring --listen 127.0.0.1:0 --json");
+    let ask = |command: &str| run(directory.path(), format!("ring {command} --server {}", node.http).split(' '));
+    ask("get greeting").expect(1).expect_stderr(&["no token", "closed ring"]);
+    assert_eq!(ask("get greeting --token-file ring/token").expect(0).out, "hello");
+}
+
+#[test]
 fn v2_tracker_journal_replays_across_restart() {
     let directory = folder();
     fs::copy(fixture::path("tracker-2.jsonl"), directory.path().join("tracker.jsonl")).unwrap();

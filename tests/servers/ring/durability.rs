@@ -13,7 +13,7 @@ use rumormill_net::{Member, NodeSettings};
 use rumormill_test_kit::is_full;
 use serde_json::json;
 
-use super::Node;
+use super::{Node, Prompt};
 use crate::support::disk::SmallDisk;
 use crate::support::http::request;
 use crate::support::processes::signal;
@@ -107,8 +107,23 @@ fn keys_survive_scale_down_and_restore_from_backup() {
 
     run(folder.path(), ["ring", "backup", "backup", "--server", nodes[0].http()]).expect(0);
     run(folder.path(), ["store", "restore", "backup", "--dir", "9"]).expect(2).expect_stderr(&["a backup of a ring"]);
-    run(folder.path(), ["ring", "restore", "backup", "--dir", "9"]).expect(0).expect_stderr(&["holds no access token"]);
+    run(folder.path(), ["ring", "restore", "backup", "--dir", "9"]).expect(0);
     check(&restart(folder.path(), 9).ready(), "from the backup");
+}
+
+#[test]
+fn an_interrupted_prompt_hands_its_keys_to_the_ring_that_it_has_joined() {
+    let folder = folder();
+    let node = restart(folder.path(), 0).ready();
+    let mut prompt = Prompt::open(folder.path());
+    prompt.send_line(&format!("FN {}", node.address()));
+    prompt.send_line("MM 6");
+    for key in 0..KEYS {
+        prompt.send_line(&format!("put k{key} {key}"));
+    }
+    assert_eq!(prompt.interrupt().code(), Some(130));
+    assert_eq!(request(node.address(), "", "GET", "/v1/ring", None).json()["keys"], KEYS);
+    check(&node, "after Ctrl-C");
 }
 
 #[test]
@@ -142,14 +157,26 @@ fn node_logs_an_upgrade_hint_when_a_peer_has_a_newer_version() {
 }
 
 #[test]
-fn get_warns_of_conflicting_values_after_two_rings_merge() {
+fn get_does_not_pick_among_conflicting_values_after_two_rings_merge() {
     let folder = folder();
     let put = |node: &Node, value: u64| request(node.address(), "", "PUT", "/v1/keys/key", Some(&json!(value))).status;
     let one = restart(folder.path(), 0).ready();
     assert_eq!([put(&one, 1), put(&restart(folder.path(), 1).ready(), 2)], [200, 200]);
     let _two = Node::start(folder.path(), &["--dir", "1", "--join", one.address()]);
-    let get = |nth: &str| run(folder.path(), ["ring", "get", "key", "--nth", nth, "--server", one.http()]);
-    assert!(within(TIMEOUT, || get("0").err.contains("2 conflicting values")));
-    assert_eq!([get("0").out, get("1").out], ["1", "2"]);
-    assert_eq!((put(&one, 3), get("0").expect(0).err.contains("conflicting")), (200, false));
+    let read = || request(one.address(), "", "GET", "/v1/keys/key", None);
+    assert!(within(TIMEOUT, || read().status == 409));
+    assert_eq!(read().header("rumormill-values"), Some("2"));
+    for output in [&[][..], &["--output", "copy"]] {
+        let got = one.run(&[&["get", "key"], output].concat()).expect(1);
+        assert_eq!(got.expect_stderr(&["2 conflicting values", "--nth"]).out, "");
+    }
+    let script = folder.path().join("script");
+    fs::write(&script, format!("FN {}\nget key\nR key copy\n", one.address())).unwrap();
+    let prompt = rumormill(folder.path()).arg("ring").stdin(fs::File::open(script).unwrap()).spawn().unwrap();
+    assert_eq!(finish(prompt).expect(1).err.matches("2 conflicting values").count(), 2);
+    assert!(!folder.path().join("copy").exists());
+
+    assert_eq!(["0", "1"].map(|nth| one.run(&["get", "key", "--nth", nth]).expect(0).out), ["1", "2"]);
+    assert_eq!(put(&one, 3), 200);
+    assert_eq!(one.run(&["get", "key"]).expect(0).out, "3");
 }

@@ -6,6 +6,7 @@ use std::process::Command;
 
 use super::Node;
 use crate::support::folder;
+use crate::support::http::request;
 
 #[test]
 fn get_preserves_output_file_type_and_mode() {
@@ -53,6 +54,34 @@ fn get_does_not_replace_device_file() {
 }
 
 #[test]
+fn put_uploads_nothing_of_a_folder_that_it_cannot_store_whole() {
+    let folder = folder();
+    let node = Node::start(folder.path(), &[]);
+    let odd = folder.path().join("tree/sub/odd");
+    fs::create_dir_all(odd.parent().unwrap()).unwrap();
+    fs::write(folder.path().join("tree/a"), "a").unwrap();
+    let is_refused = |why: &str| {
+        for command in ["put", "share"] {
+            node.run(&[command, "tree"]).expect(2).expect_stderr(&["tree/sub/odd", why]);
+        }
+        fs::remove_file(&odd).unwrap();
+    };
+    symlink("../a", &odd).unwrap();
+    is_refused("symbolic link; move it");
+    assert!(Command::new("mkfifo").arg(&odd).status().unwrap().success());
+    is_refused("special file; move it");
+
+    // Root could read the file, so the command runs without the capabilities that allow that.
+    fs::write(&odd, "secret").unwrap();
+    fs::set_permissions(&odd, Permissions::from_mode(0o000)).unwrap();
+    let mut put = Command::new("setpriv");
+    put.args(["--bounding-set=-dac_override,-dac_read_search", env!("CARGO_BIN_EXE_rumormill")]);
+    let put = put.args(["ring", "put", "tree", "--server", node.http()]).current_dir(folder.path()).output().unwrap();
+    assert!(String::from_utf8_lossy(&put.stderr).contains("cannot read tree/sub/odd; make it readable"), "{put:?}");
+    assert_eq!(request(node.address(), "", "GET", "/v1/ring", None).json()["keys"], 0);
+}
+
+#[test]
 fn symlinks_and_key_changes_do_not_corrupt_a_stored_folder() {
     let folder = folder();
     let path = |name: &str| folder.path().join(name);
@@ -61,8 +90,7 @@ fn symlinks_and_key_changes_do_not_corrupt_a_stored_folder() {
     let files = [("empty", String::new()), ("short", "short".into()), ("long", "long".repeat(50_000))];
     files.iter().for_each(|(name, text)| fs::write(path("tree").join(name), text).unwrap());
     fs::write(path("other"), "other").unwrap();
-    symlink("short", path("tree/link")).unwrap();
-    node.run(&["put", "tree", "--key", "tree"]).expect(0).expect_stderr(&["skipped tree/link"]);
+    node.run(&["put", "tree", "--key", "tree"]).expect(0);
 
     for (name, _) in &files {
         let hash = node.run(&["put", &format!("tree/{name}")]).expect(0).out.trim().to_string();

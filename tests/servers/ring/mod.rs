@@ -1,5 +1,6 @@
 //! `rumormill ring`: a DHT of real nodes that are killed, leave and rejoin.
 
+mod access;
 mod durability;
 mod files;
 mod from_bitdrizzle;

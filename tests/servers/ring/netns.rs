@@ -14,7 +14,7 @@ fn discovery_and_file_transfer_work_across_hosts() {
     for (host, port) in [(1, 7300), (2, 7300), (2, 7301)] {
         hosts.serve(
             host,
-            &format!("rumormill ring node --mdns --dir {host}-{port} --listen 10.77.0.{host}:{port}"),
+            &format!("rumormill ring node --mdns --open --dir {host}-{port} --listen 10.77.0.{host}:{port}"),
             "log",
         );
     }

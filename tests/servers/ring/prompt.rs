@@ -37,6 +37,11 @@ impl Prompt {
         }
     }
 
+    /// Sends Ctrl-C's signal, and waits for the process to exit.
+    pub fn interrupt(mut self) -> ExitStatus {
+        self.0.interrupt(LIMIT)
+    }
+
     /// Closes the input, and waits for the process to exit.
     #[track_caller]
     pub fn leave(mut self) -> ExitStatus {

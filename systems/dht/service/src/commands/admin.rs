@@ -1,20 +1,13 @@
 //! `rumormill ring leave`, `gc`, `backup` and `restore`.
 
-use std::fs::File;
-use std::io::{self, BufReader};
-
 use anyhow::Context as _;
 use rumormill_cli::{CommandResult, Exit, Failure, output, token};
-use rumormill_net::OfflineDisk;
 use rumormill_service::backup;
 use serde_json::json;
 
 use super::args::{AskArgs, BackupArgs, GcArgs, RestoreArgs};
 use super::client::Client;
-use crate::ring::{BACKUP_KIND, FORMAT};
-
-/// The number of backup records restored in one commit.
-const BATCH: usize = 256;
+use crate::ring::{self, BACKUP_KIND};
 
 /// Makes a node leave its ring. Fails if any key could not be handed off.
 pub(super) fn leave(args: &AskArgs) -> CommandResult {
@@ -56,25 +49,26 @@ pub(super) fn backup(args: &BackupArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
+/// Creates a node's folder from a backup. It has a token if the original had one.
 pub(super) fn restore(args: &RestoreArgs) -> CommandResult {
+    let mut notice = None;
     let restored = backup::restore_into(&args.dir, |folder| {
-        let (disk, mut batch) = (OfflineDisk::open(folder, FORMAT)?.with_large_values(), Vec::new());
-        let read = File::open(&args.file).and_then(|file| {
-            backup::read(BACKUP_KIND, BufReader::new(file), |key, value| {
-                batch.push((key, value));
-                if batch.len() < BATCH {
-                    Ok(())
-                } else {
-                    disk.write(std::mem::take(&mut batch)).map_err(io::Error::other)
-                }
-            })
-        });
-        read.with_context(|| args.file.display().to_string())?;
-        disk.write(batch)?;
-        anyhow::Ok(disk.close_as_copy()?)
+        let origin = ring::restore(&args.file, folder).with_context(|| args.file.display().to_string())?;
+        if let Some(given) = token::current() {
+            rumormill_fs::token::save(folder, given)?;
+        } else if origin.has_token {
+            rumormill_fs::token::save(folder, &token::generate()?)?;
+            let file = args.dir.join(rumormill_fs::token::FILE);
+            notice = Some(format!("the original had a token, so clients must send the new one in {}", file.display()));
+        } else if !origin.keeps_tombstones {
+            notice = Some("this backup is too old to say whether the original had a token or a closed ring".into());
+        }
+        anyhow::Ok(())
     });
     restored.map_err(Failure::Input)?;
-    token::protect_restored(&args.dir)?;
+    if let Some(notice) = notice {
+        output::note(&notice);
+    }
     if args.json.json {
         output::json(&json!({ "dir": args.dir }));
     } else {

@@ -11,6 +11,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use rumormill_net::PeerKey;
 
 use rumormill_cli::JsonArgs;
+use rumormill_cli::token::OpenArgs;
 
 /// `rumormill ring ...`.
 #[derive(Debug, Subcommand)]
@@ -19,16 +20,16 @@ pub(crate) enum RingCommand {
     #[command(after_help = "\
 With --dir, Ctrl-C stops the node and keeps its data, and --dir alone starts it again, even if all
 other nodes were down too. Without --dir, Ctrl-C hands its keys to the others first.
-It listens on loopback unless --listen says otherwise. Any peer that reaches a node can join, read
-and write, unless the ring was started with --closed.
+It listens on loopback unless --listen says otherwise. Beyond loopback a new ring is closed, so that
+nodes join with an invitation from `rumormill ring invite`, and HTTP needs a token.
 
 With --wire bitdrizzle, discovery scans only ports 40000 to 40023.
 
 Examples:
   rumormill ring node
   rumormill ring node --join 127.0.0.1:7300 --dir node2
-  rumormill ring node --closed --dir first
-  rumormill ring node --listen 192.168.1.7:7300 --mdns
+  rumormill ring node --listen 192.168.1.7:7300 --dir first
+  rumormill ring node --listen 192.168.1.7:7300 --mdns --open
   rumormill ring node --wire bitdrizzle
   rumormill ring node --wire bitdrizzle --listen 127.0.0.1:40023 --join 127.0.0.1:40000")]
     Node(NodeArgs),
@@ -51,7 +52,8 @@ Examples:
     Restore(RestoreArgs),
     /// Store a file, a folder or standard input in the ring, and print its key
     #[command(after_help = "\
-The hash verifies everything, whichever node stores it. Equal content is stored once.
+The hash verifies everything, whichever node stores it. Equal content is stored once. A folder with
+a symbolic link, a special file or an unreadable one is refused.
 
 Examples:
   rumormill ring put holiday.jpg
@@ -60,9 +62,9 @@ Examples:
     Put(PutArgs),
     /// Get a file or folder from the ring, by its hash or its key
     #[command(after_help = "\
-The exit code is 1 when the key has no value, or the content does not match its hash. Repeat an
-interrupted download to resume it. If the ring does not store the content, the node downloads it
-from the nodes that share it, and then shares it until `rumormill ring unshare`.
+The exit code is 1 when the key has no value or conflicting ones, or the content does not match its
+hash. Repeat an interrupted download to resume it. If the ring does not store the content, the node
+downloads it from the nodes that share it, and then shares it until `rumormill ring unshare`.
 
 Examples:
   rumormill ring get greeting
@@ -241,15 +243,18 @@ pub(crate) struct NodeArgs {
     /// The folder for the node's key and data [default: a temporary folder]
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
-    /// Bootstrap a new ring from the data in the folder, if the other nodes of its ring are permanently lost
-    #[arg(long = "bootstrap", alias = "found", conflicts_with = "join")]
+    /// Bootstrap a new ring from the data in the folder, if the other nodes of its ring are permanently lost; with
+    /// --join, add the data to such a ring
+    #[arg(long = "bootstrap", alias = "found")]
     pub(crate) found: bool,
-    /// Start a ring that admits only invited nodes: see `rumormill ring invite`
-    #[arg(long, conflicts_with_all = ["join", "allow"])]
+    /// Start a ring that admits only invited nodes: see `rumormill ring invite` [default: beyond loopback]
+    #[arg(long, conflicts_with_all = ["join", "allow", "open"])]
     pub(crate) closed: bool,
     /// Admit only nodes whose keys are in this file, one per line; all nodes of the ring should use the same file
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", conflicts_with = "open")]
     pub(crate) allow: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) open: OpenArgs,
     /// Number of replicas of each key: the same on all nodes of a ring [default: as before in --dir, or 3]
     #[arg(long = "replication-factor", alias = "copies", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u8).range(1..=16))]
@@ -392,9 +397,9 @@ pub(crate) struct GetArgs {
     /// The destination [default: standard output]
     #[arg(long, short, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
-    /// Which of the key's concurrently written values to get, from 0
-    #[arg(long, value_name = "N", default_value_t = 0)]
-    pub(crate) nth: usize,
+    /// Which of the key's conflicting values to get, from 0; required if it has several
+    #[arg(long, value_name = "N")]
+    pub(crate) nth: Option<usize>,
     #[command(flatten)]
     pub(crate) ask: AskArgs,
 }

@@ -57,6 +57,8 @@ impl Under<'_> {
 /// The source of a read.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Source<'a> {
+    /// A key's only value. The read fails if it has conflicting ones.
+    Unique(&'a str),
     /// A key, and the index of one of its concurrent values.
     Key(&'a str, usize),
     /// Immutable content.
@@ -66,7 +68,7 @@ pub(super) enum Source<'a> {
 impl std::fmt::Display for Source<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Key(key, _) => key.fmt(f),
+            Self::Unique(key) | Self::Key(key, _) => key.fmt(f),
             Self::Content(hash) => hash.fmt(f),
         }
     }
@@ -140,14 +142,15 @@ impl Client {
         self.0.parsed(self.0.answered(answer)?)
     }
 
-    /// Starts to read a key's value at the byte offset `from`.
+    /// Starts to read a key's only value at the byte offset `from`.
     pub(super) fn read(&self, key: &str, from: u64) -> Result<Incoming, ClientError> {
-        self.read_source(Source::Key(key, 0), from)
+        self.read_source(Source::Unique(key), from)
     }
 
     /// Like [`Client::read`], for any source.
     pub(super) fn read_source(&self, source: Source<'_>, from: u64) -> Result<Incoming, ClientError> {
         let url = match source {
+            Source::Unique(key) => format!("{}/v1/keys/{}?from={from}", self.0.url, escaped(key)),
             Source::Key(key, nth) => format!("{}/v1/keys/{}?from={from}&nth={nth}", self.0.url, escaped(key)),
             Source::Content(hash) => format!("{}/v1/content/{hash}?from={from}", self.0.url),
         };

@@ -38,9 +38,6 @@ pub(super) struct Moved {
     /// The number of blocks that were already stored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) found: Option<u64>,
-    /// Entries of folders that were not stored, such as symbolic links.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) skipped: Vec<String>,
     /// The number of concurrent values (siblings), if the key has more than one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) values: Option<usize>,
@@ -58,8 +55,8 @@ pub(super) struct Transfer<'a> {
     bar: Bar,
     total: u64,
     began: Instant,
-    /// The index of the sibling to download, if the key has concurrent values.
-    pub(super) nth: usize,
+    /// The index of the sibling to download. Without it, a key with concurrent values is an error.
+    pub(super) nth: Option<usize>,
     moved: Moved,
     /// The files uploaded so far during a folder upload.
     uploaded: BTreeMap<PathBuf, Uploaded>,
@@ -96,7 +93,7 @@ impl<'a> Transfer<'a> {
             bar: Bar::new(),
             total: 0,
             began: Instant::now(),
-            nth: 0,
+            nth: None,
             moved: Moved::default(),
             uploaded: BTreeMap::new(),
         }
@@ -127,14 +124,14 @@ impl<'a> Transfer<'a> {
             return self.get_into(key, &mut opened.with_context(|| format!("cannot write {}", target.display()))?);
         }
         self.moved.key = key.to_string();
-        let hash = self.get_path(Source::Key(key, self.nth), hash_in(key), &local::followed(target), 0)?;
+        let hash = self.get_path(self.source(key), hash_in(key), &local::followed(target), 0)?;
         Ok(self.end(hash))
     }
 
     /// Downloads a key's value into a writer.
     pub(super) fn get_into(mut self, key: &str, out: &mut dyn Write) -> Result<Moved, ClientError> {
         self.moved.key = key.to_string();
-        let incoming = self.client.read_source(Source::Key(key, self.nth), 0)?;
+        let incoming = self.client.read_source(self.source(key), 0)?;
         self.moved.values = Some(incoming.values).filter(|&values| values > 1);
         if incoming.kind == Kind::Directory {
             return Err(ClientError::Here(anyhow!("{key} is a folder; choose a destination with --output FOLDER")));
@@ -154,17 +151,15 @@ impl<'a> Transfer<'a> {
         Ok(self.end(hash))
     }
 
+    fn source<'k>(&self, key: &'k str) -> Source<'k> {
+        match self.nth {
+            Some(nth) => Source::Key(key, nth),
+            None => Source::Unique(key),
+        }
+    }
+
     fn end(mut self, hash: Id) -> Moved {
         self.bar.clear();
-        for path in &self.moved.skipped {
-            output::note(&format!("warning: skipped {path}, which is neither a file nor a folder"));
-        }
-        if let Some(values) = self.moved.values {
-            let (key, nth, last) = (&self.moved.key, self.nth, values - 1);
-            output::note(&format!(
-                "warning: {key} has {values} conflicting values, and this is --nth {nth} of 0 to {last}; a put replaces all"
-            ));
-        }
         self.moved.hash = hash.to_string();
         self.moved.seconds = self.began.elapsed().as_secs_f64();
         self.moved
@@ -212,9 +207,7 @@ impl<'a> Transfer<'a> {
             return Ok(uploaded);
         }
         let (mut entries, mut below) = (Vec::new(), Vec::new());
-        let local::Entries { stored, skipped } = local::entries(source)?;
-        self.moved.skipped.extend(skipped.iter().map(|path| path.display().to_string()));
-        for (name, path) in stored {
+        for (name, path) in local::entries(source)? {
             let within = if matches!(under, Under::Here) { Under::Here } else { Under::Nothing };
             let Uploaded { written, blocks } = self.put_path(&path, within)?;
             below.extend(blocks);

@@ -43,37 +43,38 @@ impl Read for Unchanged {
     }
 }
 
-/// A folder's entries, split into those to store (files and folders) and those to skip (such as symbolic links).
-pub(super) struct Entries {
-    pub(super) stored: Vec<(Vec<u8>, PathBuf)>,
-    pub(super) skipped: Vec<PathBuf>,
-}
-
-pub(super) fn entries(folder: &Path) -> anyhow::Result<Entries> {
+/// Returns the names and paths of a folder's entries, in order. Fails if one is neither a file nor a folder.
+pub(super) fn entries(folder: &Path) -> anyhow::Result<Vec<(Vec<u8>, PathBuf)>> {
     let failed = || format!("cannot read the folder {}", folder.display());
-    let (mut stored, mut skipped) = (Vec::new(), Vec::new());
+    let mut entries = Vec::new();
     for entry in fs::read_dir(folder).with_context(failed)? {
         let entry = entry.with_context(failed)?;
-        match entry.file_type().with_context(failed)? {
-            kind if kind.is_file() || kind.is_dir() => {
-                stored.push((entry.file_name().as_bytes().to_vec(), entry.path()))
-            }
-            _ => skipped.push(entry.path()),
-        }
+        let (path, kind) = (entry.path(), entry.file_type().with_context(failed)?);
+        ensure!(
+            kind.is_file() || kind.is_dir(),
+            "cannot store {}, which is a {}; move it out of the folder, or store an archive: tar c FOLDER | rumormill \
+             ring put -",
+            path.display(),
+            if kind.is_symlink() { "symbolic link" } else { "special file" }
+        );
+        entries.push((entry.file_name().as_bytes().to_vec(), path));
     }
-    stored.sort_unstable();
-    skipped.sort_unstable();
-    Ok(Entries { stored, skipped })
+    entries.sort_unstable();
+    Ok(entries)
 }
 
-/// Returns the number of bytes to upload. A tree that is too deep is rejected here, before anything is sent.
+/// Returns the number of bytes to upload. A tree that cannot be stored whole is rejected here, before anything is sent.
 pub(super) fn size(source: &Path, depth: usize) -> anyhow::Result<u64> {
     let about = fs::metadata(source).with_context(|| format!("cannot read {}", source.display()))?;
+    if about.is_file() {
+        let opened = File::open(source);
+        opened.with_context(|| format!("cannot read {}; make it readable, or leave it out", source.display()))?;
+    }
     if !about.is_dir() {
         return Ok(about.len());
     }
     ensure!(depth < DEPTH_MAX, "{} is more than {DEPTH_MAX} folders deep; leave it out", source.display());
-    entries(source)?.stored.into_iter().map(|(_, path)| size(&path, depth + 1)).sum()
+    entries(source)?.into_iter().map(|(_, path)| size(&path, depth + 1)).sum()
 }
 
 /// Resolves a chain of symbolic links, whether or not the final target exists.

@@ -6,7 +6,7 @@ use std::num::NonZeroU64;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::ring::{Access, Api, Contact, Invitation, KNOWN, Node, RingError, Settings, has_capability_chain, lan};
+use crate::ring::{Access, Api, Contact, Invitation, KNOWN, Node, RingError, Settings, lan};
 use anyhow::{Context as _, anyhow};
 use rumormill_net::NodeError;
 use rumormill_service::known;
@@ -16,7 +16,7 @@ use tokio::net::TcpListener;
 use super::args::{JoinTarget, NodeArgs};
 use super::client::PORTS;
 use super::seeds::Seeds;
-use rumormill_cli::node::{listen_addresses, loopback, prepare, runtime, shutdown_signal};
+use rumormill_cli::node::{listen_addresses, prepare, runtime, shutdown_signal};
 use rumormill_cli::{CommandResult, Exit, Failure, output, token};
 
 /// The line that `--json` prints when the node is ready.
@@ -54,12 +54,15 @@ impl LastStart {
 /// Runs a node until it is interrupted or leaves the ring.
 pub(super) fn node(args: &NodeArgs) -> CommandResult {
     let folder = prepare(args.parent, args.dir.as_deref(), "ring")?;
-    let mut settings = Settings::new(folder.path(), loopback(PORTS.start));
+    let addresses = listen_addresses(args.listen, args.advertise, PORTS)?;
+    let mut settings = Settings::new(folder.path(), addresses[0]);
     let targets = super::seeds::targets(args)?;
     settings.access = access(args, &targets)?;
-    protect(args, &settings)?;
     settings.advertise = args.advertise;
     settings.found = args.found;
+    // This check comes before the search, which may find no node: the new one would then found a second ring.
+    settings.access = settings.check(args.mdns || !targets.is_empty()).map_err(Failure::input)?;
+    protect(args, folder.path())?;
     settings.allows_jobs = args.allow_jobs;
     let before = LastStart::read(folder.path());
     settings.copies = args.copies.map(usize::from).or(before.map(|before| before.copies)).unwrap_or(settings.copies);
@@ -68,22 +71,18 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     runtime()?.block_on(run(args, Seeds::of(targets), settings))
 }
 
-/// Sets up the HTTP API's token. Generates one if none exists, the ring is restricted and the API is not on loopback.
-fn protect(args: &NodeArgs, settings: &Settings) -> Result<(), Failure> {
+/// Sets up the HTTP API's token. With `--open` none is made, but one that exists still applies.
+fn protect(args: &NodeArgs, folder: &Path) -> Result<(), Failure> {
     // An invitation is a client credential. If it were used as the API token, its holders would get full access.
     if token::current().is_some_and(Invitation::is_meant) {
         return Err(Failure::Input(anyhow!("the token is an invitation; pass it with --join, and unset the token")));
     }
-    token::protect(&settings.folder)?;
-    let is_restricted = settings.access != Access::Open || has_capability_chain(&settings.folder);
-    if token::current().is_none() && is_restricted && args.local.is_some_and(|local| !local.ip().is_loopback()) {
-        rumormill_fs::token::save(&settings.folder, &token::generate().map_err(Failure::Run)?)
-            .map_err(Failure::input)?;
-        token::adopt(&settings.folder)?;
-    }
+    token::protect(folder)?;
     if token::current().is_some() {
-        let file = settings.folder.join(rumormill_fs::token::FILE);
+        let file = folder.join(rumormill_fs::token::FILE);
         output::note(&format!("HTTP clients must send the node's token: --token-file {}", file.display()));
+    } else if !args.open.open {
+        token::protect_listeners(Some(folder), args.local.as_slice(), false)?;
     }
     Ok(())
 }
@@ -164,7 +163,9 @@ async fn start(
         match start_at(args, &settings, listen).await {
             Ok(started) => return Ok(Ok(started)),
             Err(RingError::Node(error @ (NodeError::Socket(_) | NodeError::Thread(_)))) => last = Some(error),
-            Err(error @ (RingError::Node(_) | RingError::Settings(_))) => return Err(Failure::input(error)),
+            Err(error @ (RingError::Node(_) | RingError::Settings(_) | RingError::Unsafe(_))) => {
+                return Err(Failure::input(error));
+            }
             Err(error @ RingError::NoRing { .. }) => return Ok(Err(error)),
             Err(error) => return Err(Failure::run(error)),
         }
@@ -211,26 +212,26 @@ fn access(args: &NodeArgs, targets: &[JoinTarget]) -> Result<Access, Failure> {
         (Some(_), Some(_)) => {
             Err(Failure::Input(anyhow!("a ring admits nodes either by invitation or by --allow, not both")))
         }
+        (Some(_), None) if args.open.open => Err(Failure::Input(anyhow!(
+            "an invitation is to a closed ring, which admits nobody else; leave out --open"
+        ))),
         (Some(invitation), None) => Ok(Access::Invited(invitation)),
         (None, Some(path)) => {
             let read = |line: String| line.parse().with_context(|| format!("{}: \"{line}\"", path.display()));
             Ok(Access::Listed(lines(path)?.into_iter().map(read).collect::<Result<_, _>>().map_err(Failure::Input)?))
         }
         (None, None) if args.closed => Ok(Access::Closed),
-        (None, None) => Ok(Access::Open),
+        (None, None) if args.open.open => Ok(Access::Open),
+        (None, None) => Ok(Access::Automatic),
     }
 }
 
 fn print_ready(args: &NodeArgs, node: &Node, api: &Api) {
     let (contact, http) = (node.contact(), format!("http://{}", api.address()));
-    token::warn_if_exposed(api.address(), "read and write everything");
-    let listen = args.listen.unwrap_or(contact.address);
-    if !listen.ip().is_loopback() && !node.is_closed() && args.allow.is_none() {
-        output::warning(&format!(
-            "any peer that reaches {listen} can join, and read and write everything; use --closed or --allow"
-        ));
-    }
     if args.json.json {
+        if node.is_closed() && token::is_exposed(contact.address) {
+            output::note("the ring is closed; `rumormill ring invite` admits another node");
+        }
         output::json_line(&Ready { wire: "native", pid: std::process::id(), contact, http });
         return;
     }
@@ -242,8 +243,11 @@ fn print_ready(args: &NodeArgs, node: &Node, api: &Api) {
         let join = format!("rumormill ring node --join {}", api.address());
         output::line(&format!("to join from this machine: {}", output::strong(&join)));
     }
-    if !contact.address.ip().is_loopback() && !node.is_closed() {
-        output::line(&format!("to join from elsewhere: rumormill ring node --join {contact}"));
+    if token::is_exposed(contact.address) && !node.is_closed() {
+        let access = if args.open.open { "--open" } else { "--allow FILE" };
+        output::line(&format!(
+            "to join from elsewhere: rumormill ring node --listen ADDRESS {access} --join {contact}"
+        ));
     }
     output::line(&output::quiet(match args.dir {
         Some(_) => "Ctrl-C stops it and keeps its data; `rumormill ring leave` removes it from the ring permanently",

@@ -16,7 +16,7 @@ const CONNECTIONS: usize = 48;
 const SMALL_BYTES: u64 = 256 << 10;
 
 fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> anyhow::Result<()> {
-    for (_, path) in local::entries(folder)?.stored {
+    for (_, path) in local::entries(folder)? {
         match path.metadata() {
             Ok(about) if about.is_dir() => collect(&path, files)?,
             Ok(about) if about.len() <= SMALL_BYTES => files.push(path),

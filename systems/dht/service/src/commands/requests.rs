@@ -112,6 +112,8 @@ pub(super) fn invite(args: &InviteArgs) -> CommandResult {
         output::json(&invited);
     } else {
         output::line(&invited.invitation);
+        let span = humantime::format_duration(args.span);
+        output::note(&format!("it expires in {span}, and nodes that joined with it then stop serving; see --for"));
         output::note(&output::quiet(&format!("to revoke it: rumormill ring revoke {}", invited.key)));
     }
     Ok(Exit::Success)

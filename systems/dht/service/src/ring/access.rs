@@ -8,13 +8,18 @@ use std::str::FromStr;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use rumormill_cli::token::is_exposed;
 use rumormill_net::{AdmissionPolicy, CapabilityChain, Identity, PassError, PeerKey, Refusal, Right};
 use serde::{Deserialize, Serialize};
 
-use super::{Contact, RingError};
+use super::restore::Origin;
+use super::{Contact, RingError, Settings};
 
 /// The file that stores a node's capability chain. Its presence keeps the ring closed across restarts.
 const FILE: &str = "pass";
+
+/// The folder of a node's database, which exists from its first start.
+const DATABASE: &str = "disk";
 
 /// The prefix that makes an invitation recognizable.
 const PREFIX: &str = "rmi1.";
@@ -26,8 +31,11 @@ const INVITATION_MAX: usize = 4_096;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Access {
-    /// Any node may join. A ring that is already closed (the folder has a capability chain) stays closed.
+    /// A closed ring stays closed. Any other is open on loopback. Beyond loopback, a new ring is closed, and a node
+    /// that belongs to an open ring or looks for one does not start.
     #[default]
+    Automatic,
+    /// Any node may join, and any client if the node has no token. A node of a closed ring does not start with this.
     Open,
     /// Only nodes that this node has invited, directly or through other invited nodes.
     Closed,
@@ -82,6 +90,44 @@ impl FromStr for Invitation {
     }
 }
 
+/// Returns the access of a node with these settings. It is [`Access::Automatic`] only for an open ring on loopback.
+pub(super) fn choose(settings: &Settings, joins: bool, origin: Option<Origin>) -> Result<Access, RingError> {
+    let refuse = |why: String| Err(RingError::Unsafe(why));
+    let (folder, chain) = (settings.folder.display(), settings.folder.join(FILE));
+    match settings.access {
+        Access::Open if chain.exists() => {
+            return refuse(format!(
+                "{folder} belongs to a closed ring; leave out --open, or to open the ring, delete {} and that file of \
+                 every other node",
+                chain.display()
+            ));
+        }
+        Access::Automatic if chain.exists() => return Ok(Access::Closed),
+        Access::Automatic => {}
+        _ => return Ok(settings.access.clone()),
+    }
+    let exposed = settings.advertise.into_iter().chain([settings.listen]).find(|&address| is_exposed(address));
+    let why = match exposed {
+        _ if origin.is_some_and(|origin| origin.is_restricted) => format!("{folder} is from a backup of a closed ring"),
+        Some(address) => format!("other machines can reach {address}"),
+        None => return Ok(Access::Automatic),
+    };
+    if origin.is_none() && settings.folder.join(DATABASE).exists() {
+        return refuse(format!(
+            "{why}, and {folder} belongs to a ring that is not closed; to close it, start one node with --closed and \
+             the others with --join and an invitation from `rumormill ring invite`; or give all nodes --allow FILE, \
+             or --open to admit anyone"
+        ));
+    }
+    if joins {
+        return refuse(format!(
+            "{why}, and this node has no invitation to the ring that it looks for; use --join with one from \
+             `rumormill ring invite`, --allow FILE, --closed for the first node of a new ring, or --open to admit anyone"
+        ));
+    }
+    Ok(Access::Closed)
+}
+
 /// Builds and persists the node's admission policy. Returns `None` if the ring is open or has an allow list.
 pub(super) fn admission(
     access: &Access,
@@ -91,7 +137,7 @@ pub(super) fn admission(
     let pass = match access {
         Access::Listed(_) => return Ok(None),
         Access::Invited(invitation) => Some(invitation.right.accept(identity.key())?),
-        Access::Open | Access::Closed => {
+        Access::Automatic | Access::Open | Access::Closed => {
             let stored = stored(folder)?;
             stored.or((*access == Access::Closed).then(|| CapabilityChain::founder(identity.key())))
         }
@@ -103,11 +149,6 @@ pub(super) fn admission(
         store(folder, pass).map_err(|error| RingError::Pass(format!("cannot save the capability chain: {error}")))?;
     }
     Ok(pass.map(AdmissionPolicy::new))
-}
-
-/// Whether this node folder contains a capability chain, which means that the node belongs to a closed ring.
-pub(crate) fn has_capability_chain(folder: &Path) -> bool {
-    folder.join(FILE).exists()
 }
 
 fn stored(folder: &Path) -> Result<Option<CapabilityChain>, RingError> {
@@ -154,7 +195,7 @@ mod tests {
         let own = admission(&invited, folder.path(), &guest).unwrap().unwrap();
         assert_eq!(own.own().network(), founder.key());
         // The next start needs no invitation.
-        let again = admission(&Access::Open, folder.path(), &guest).unwrap().unwrap();
+        let again = admission(&Access::Automatic, folder.path(), &guest).unwrap().unwrap();
         assert_eq!(again.own(), own.own());
         assert!(admission(&Access::Listed(Vec::new()), folder.path(), &guest).unwrap().is_none());
     }

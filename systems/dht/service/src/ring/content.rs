@@ -58,9 +58,12 @@ impl Node {
     /// Opens the content under `root` at byte offset `from`. Returns `None` if no node has the root block.
     ///
     /// # Errors
-    /// If the ring does not respond, or the root block is invalid.
+    /// If the nodes that would have the root block are down, or it is invalid.
     pub async fn reading(&self, root: Id, from: u64) -> Result<Option<Reading>, RingError> {
-        let Some(first) = self.block(root).await? else { return Ok(None) };
+        let Some(first) = self.block(root).await? else {
+            // A read of the key fails if no node can know that the block is missing, which a read of the block does not.
+            return self.get(root).await.map(|_| None);
+        };
         let mut reader = Reader::new(root).skip(from);
         let data = reader.give(&first)?.to_vec();
         let data = (!data.is_empty()).then_some(data);

@@ -19,6 +19,9 @@ pub enum RingError {
     /// The node cannot be started.
     #[error(transparent)]
     Node(#[from] NodeError),
+    /// The node does not start, because it would admit strangers, split its ring or revive deleted keys.
+    #[error("{0}")]
+    Unsafe(String),
     /// None of the known nodes admitted this one in time.
     #[error(
         "none of the {known} known nodes admitted this node within {} s; is one of them up? A closed ring needs an \
@@ -52,7 +55,7 @@ pub enum RingError {
     #[error("{0}")]
     Pass(String),
     /// The ring is open, so it has no invitations or revocations.
-    #[error("this ring is open to any peer; only a ring that was started with --closed uses invitations")]
+    #[error("this ring is open to any peer; only a closed ring uses invitations: see --closed")]
     IsOpen,
     /// No reachable node has this block.
     #[error("no reachable node has the block {0}, so the content is incomplete")]

@@ -18,8 +18,8 @@
 //! ```
 //!
 //! Links are encrypted, and each node authenticates with the key from which its ring identifier is derived, so no node
-//! can impersonate another. Any peer that reaches a node may join, read and write, unless the ring is closed or has an
-//! allow list: see [`Access`].
+//! can impersonate another. On loopback any peer may join, read and write. Beyond it, a new ring admits only invited
+//! nodes: see [`Access`].
 
 mod access;
 mod api;
@@ -33,24 +33,25 @@ pub mod lan;
 mod node;
 mod quota;
 mod refusals;
+mod restore;
 mod revocation;
 mod rpc;
 mod settings;
 mod sharing;
 mod uploads;
 
-pub(crate) use access::has_capability_chain;
 pub use access::{Access, Invitation, InvitationError};
 pub use api::{
     About, AllShared, Api, HASH, Held, HeldKey, InvitationRequest, Invited, KIND, Member, Owners, Peers, Revocation,
     Sharing, Written,
 };
-pub(crate) use api::{BACKUP_KIND, BATCH_BLOCKS, Left, Room, VALUES, frames, write_frame};
+pub(crate) use api::{BATCH_BLOCKS, Left, Room, VALUES, frames, write_frame};
 pub use content::{Reading, Stored, Writing};
 pub use error::RingError;
 pub use gc::Collected;
-pub(crate) use node::{FORMAT, KNOWN};
+pub(crate) use node::KNOWN;
 pub use node::{Node, PEERS_MAX, Place};
+pub(crate) use restore::{BACKUP_KIND, restore};
 pub use rumormill_dht_protocol::dht::{Content, Status, Value};
 pub use rumormill_dht_protocol::ring::Id;
 pub use rumormill_net::{Contact, ContactError};

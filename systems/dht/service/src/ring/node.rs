@@ -19,6 +19,7 @@ use rumormill_net::{
 use tokio::time::{Instant, sleep, timeout};
 
 use super::calls::{Calls, Phase};
+use super::restore::Origin;
 use super::settings::CACHE_BYTES;
 use super::sharing::Shares;
 use super::uploads::Uploads;
@@ -32,7 +33,7 @@ const PROTOCOL: &str = "ring 2";
 const VERSION: u8 = 2;
 
 /// The on-disk format version.
-pub(crate) const FORMAT: u32 = 1;
+pub(super) const FORMAT: u32 = 1;
 
 /// The first peer number assigned to contacts added with [`Node::add_contact`].
 const ADDED: u32 = 1_000;
@@ -92,6 +93,8 @@ struct Inner {
     admission: Option<AdmissionPolicy>,
     /// Whether the ring is closed or has an allow list.
     is_restricted: bool,
+    /// Whether the node admits anyone, also beyond loopback.
+    is_open_on_purpose: bool,
     /// The present and former neighbors, as recorded on disk.
     known: Mutex<Vec<Contact>>,
 }
@@ -101,12 +104,15 @@ impl Node {
     /// peer starts its own ring, serves no calls until it finds a read quorum, and merges with peers as they return.
     ///
     /// # Errors
-    /// If the node cannot be started, or no contact admits it.
-    pub async fn start(settings: Settings) -> Result<Self, RingError> {
+    /// If the node cannot be started, its [`Access`] must be chosen first, or no contact admits it.
+    pub async fn start(mut settings: Settings) -> Result<Self, RingError> {
         let config = settings.config()?;
+        settings.access = settings.check(!settings.join.is_empty())?;
+        let identity = Identity::load_or_create(&settings.folder).map_err(NodeError::from)?;
         let mut contacts = settings.join.clone();
         if let Access::Invited(invitation) = &settings.access {
-            contacts.extend(&invitation.contacts);
+            // An invitation names its issuer's neighbors, which include this node if it has been a member.
+            contacts.extend(invitation.contacts.iter().filter(|contact| contact.key != identity.key()));
         }
         let known = if settings.found { Vec::new() } else { known::load(&settings.folder, KNOWN) };
         // A former member starts even if no configured contact responds, since the contacts may have been replaced.
@@ -114,7 +120,6 @@ impl Node {
         // Prefer a configured contact to a saved one with the same key, because its address may be newer.
         let remembered = known.iter().filter(|known| contacts.iter().all(|given| given.key != known.key));
         contacts.extend(remembered.copied().collect::<Vec<_>>());
-        let identity = Identity::load_or_create(&settings.folder).map_err(NodeError::from)?;
         let admission = access::admission(&settings.access, &settings.folder, &identity)?;
         let mut node =
             node::settings(PROTOCOL, &settings.folder, settings.listen, settings.advertise, contacts.clone());
@@ -149,6 +154,7 @@ impl Node {
             advertise,
             admission,
             is_restricted,
+            is_open_on_purpose: settings.access == Access::Open,
             known,
         };
         let node = Self(Arc::new(inner));
@@ -177,6 +183,7 @@ impl Node {
         }
         // Save the neighbors now: a node that restarts without any would bootstrap a new ring.
         node.save_neighbors().await;
+        Origin::forget(node.folder());
         if node.admission().is_some() {
             tokio::spawn(revocation::watch(WeakNode(Arc::downgrade(&node.0))));
         }
@@ -230,6 +237,10 @@ impl Node {
 
     pub(super) fn is_restricted(&self) -> bool {
         self.0.is_restricted
+    }
+
+    pub(super) fn is_open_on_purpose(&self) -> bool {
+        self.0.is_open_on_purpose
     }
 
     pub(super) fn folder(&self) -> &std::path::Path {
@@ -291,7 +302,7 @@ impl Node {
         self.0.copies
     }
 
-    /// Reads a key.
+    /// Reads a key, with all its values if concurrent writes have left several.
     ///
     /// # Errors
     /// If too few of its replicas respond.

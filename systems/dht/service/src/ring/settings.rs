@@ -9,7 +9,8 @@ use rumormill_dht_protocol::dht::REPLICATION_FACTOR_MAX;
 use rumormill_dht_protocol::storage_node::{Config, StorageNode};
 use rumormill_service::node::check_count;
 
-use super::{Access, Contact};
+use super::restore::Origin;
+use super::{Access, Contact, RingError, access};
 
 const REPLICATION_FACTOR: usize = 3;
 
@@ -31,7 +32,8 @@ pub struct Settings {
     pub advertise: Option<SocketAddr>,
     /// Seed nodes, at least one of which must respond. With no seeds and no saved peers, the node bootstraps a ring.
     pub join: Vec<Contact>,
-    /// Bootstrap: starts a new ring with the data in the folder, ignoring previously known peers.
+    /// Bootstrap: starts a new ring with the data in the folder, ignoring previously known peers. With seeds, adds
+    /// that data to the new ring that they have started.
     #[doc(alias = "bootstrap")]
     pub found: bool,
     /// Which nodes may join the ring.
@@ -49,7 +51,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Returns the settings of a node that bootstraps an open ring with a replication factor of three.
+    /// Returns the settings of a node that bootstraps a ring with a replication factor of three.
     #[must_use]
     pub fn new(folder: impl Into<PathBuf>, listen: SocketAddr) -> Self {
         Self {
@@ -58,12 +60,27 @@ impl Settings {
             advertise: None,
             join: Vec::new(),
             found: false,
-            access: Access::Open,
+            access: Access::Automatic,
             copies: REPLICATION_FACTOR,
             upload_limit: None,
             quota: None,
             allows_jobs: false,
         }
+    }
+
+    /// Returns the access with which the node starts, or why it must not. `joins` says whether it looks for a ring.
+    pub(crate) fn check(&self, joins: bool) -> Result<Access, RingError> {
+        let origin = Origin::load(&self.folder)?;
+        let joins = joins || matches!(self.access, Access::Invited(_));
+        if joins && !self.found && origin.is_some_and(|origin| !origin.keeps_tombstones) {
+            return Err(RingError::Unsafe(format!(
+                "{} is from a backup of release 0.1.3 or earlier, whose rings forgot deletions, so joining could revive \
+                 deleted keys; join a live ring with an empty folder, or add --bootstrap if the ring is a new one that \
+                 is being restored from backups",
+                self.folder.display()
+            )));
+        }
+        access::choose(self, joins, origin)
     }
 
     pub(super) fn config(&self) -> Result<Config, ParameterError> {

@@ -15,7 +15,7 @@ use tempfile::TempDir;
 
 use crate::commands::client::{Client, ClientError};
 use rumormill_cli::bar::Bar;
-use rumormill_cli::temp_dir;
+use rumormill_cli::{output, temp_dir};
 
 /// The number of nodes that join concurrently.
 const CONCURRENCY: usize = 4;
@@ -36,6 +36,8 @@ pub(super) struct Nodes {
     running: Vec<Running>,
     /// The process ids, shared with the interrupt handler.
     pids: Pids,
+    /// The running nodes' contacts and clients, shared with the interrupt handler.
+    members: Arc<Mutex<Vec<(Contact, Client)>>>,
     /// The number of nodes ever started.
     started: usize,
     /// The nodes' data folder, which is removed after they have exited.
@@ -68,13 +70,25 @@ impl Nodes {
     pub(super) fn new() -> anyhow::Result<Self> {
         let folder = temp_dir::folder("ring").context("cannot create a folder for the nodes")?;
         let program = std::env::current_exe().context("cannot find this program's executable")?;
-        Ok(Self { folder, program, running: Vec::new(), pids: Pids::default(), started: 0 })
+        Ok(Self { folder, program, running: Vec::new(), pids: Pids::default(), members: Arc::default(), started: 0 })
     }
 
-    /// Returns an interrupt handler that kills all node processes and removes their data.
+    /// Returns an interrupt handler that kills all node processes and removes their data. If the ring has other members,
+    /// the nodes hand off their keys first.
     pub(super) fn interrupt_handler(&self) -> impl Fn() + Send + 'static {
         let (pids, folder) = (Arc::clone(&self.pids), self.folder.path().to_path_buf());
+        let members = Arc::clone(&self.members);
         move || {
+            // The lock holds back the prompt's next command.
+            let members = members.lock().unwrap_or_else(PoisonError::into_inner);
+            if has_other_members(&members).unwrap_or(false) {
+                output::note("handing the keys to the ring's other nodes");
+                for (contact, client) in members.iter().rev() {
+                    if let Err(error) = client.leave() {
+                        output::note(&format!("{}: {error}", contact.address));
+                    }
+                }
+            }
             pids.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(|&pid| send_signal(pid, Signal::KILL));
             // Retry, because a killed process may still be writing to the folder.
             for _ in 0..20 {
@@ -89,7 +103,7 @@ impl Nodes {
     /// Drops the nodes that have exited, and returns the number left.
     pub(super) fn count(&mut self) -> usize {
         self.running.retain_mut(|node| node.process.is_running());
-        self.update_pids();
+        self.update_handler();
         self.running.len()
     }
 
@@ -121,7 +135,7 @@ impl Nodes {
                 self.running.push(one.ready()?);
                 bar.set(self.running.len() as u64, count as u64, || "starting nodes".into());
             }
-            self.update_pids();
+            self.update_handler();
         }
         bar.clear();
         self.wait_until_all_joined(Instant::now() + CONVERGENCE_TIMEOUT)
@@ -183,10 +197,9 @@ impl Nodes {
 
     /// Stops all nodes. If the ring has other members, the nodes hand off their keys first.
     pub(super) fn close(mut self) -> Result<(), ClientError> {
-        let Some(client) = self.first().cloned() else { return Ok(()) };
-        let peers = client.peers()?;
-        let is_ours = |contact: Contact| self.running.iter().any(|node| node.contact.key == contact.key);
-        if peers.iter().all(|peer| peer.contact.is_some_and(is_ours)) {
+        self.count();
+        let members = self.members.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        if !has_other_members(&members)? {
             return Ok(());
         }
         while !self.running.is_empty() {
@@ -195,10 +208,19 @@ impl Nodes {
         Ok(())
     }
 
-    fn update_pids(&self) {
+    fn update_handler(&self) {
         let pids = self.running.iter().map(|node| node.process.child.id()).collect();
         *self.pids.lock().unwrap_or_else(PoisonError::into_inner) = pids;
+        let members = self.running.iter().map(|node| (node.contact, node.client.clone())).collect();
+        *self.members.lock().unwrap_or_else(PoisonError::into_inner) = members;
     }
+}
+
+/// Whether the ring of `ours` has further nodes.
+fn has_other_members(ours: &[(Contact, Client)]) -> Result<bool, ClientError> {
+    let Some((_, client)) = ours.first() else { return Ok(false) };
+    let is_ours = |contact: Contact| ours.iter().any(|(own, _)| own.key == contact.key);
+    Ok(!client.peers()?.iter().all(|peer| peer.contact.is_some_and(is_ours)))
 }
 
 impl Starting {

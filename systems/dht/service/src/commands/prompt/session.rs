@@ -15,7 +15,7 @@ use super::defaults::Defaults;
 use super::nodes::Nodes;
 use super::{test_file, why};
 use crate::commands::args::JoinTarget;
-use crate::commands::client::{Client, ClientError, Under};
+use crate::commands::client::{Client, ClientError, Source, Under};
 use crate::commands::files::Transfer;
 use crate::commands::{requests, seeds, watch};
 use rumormill_cli::output;
@@ -119,7 +119,7 @@ impl Session {
         if place == Where::Here {
             return Ok(false);
         }
-        match self.client()?.read(name, 0) {
+        match self.client()?.read_source(Source::Key(name, 0), 0) {
             Ok(_) => Ok(true),
             Err(ClientError::Missing(_)) => Ok(false),
             Err(error) => Err(error.into()),

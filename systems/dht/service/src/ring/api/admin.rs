@@ -16,9 +16,7 @@ use utoipa::ToSchema;
 use super::ApiState;
 use super::errors::Unavailable;
 use crate::ring::RingError;
-
-/// The tag that identifies a backup file as that of a ring node.
-pub(crate) const BACKUP_KIND: &str = "ring";
+use crate::ring::restore::{BACKUP_KIND, ORIGIN_RECORD, Origin};
 
 /// The result of leaving.
 #[derive(Serialize, Deserialize, ToSchema)]
@@ -47,11 +45,11 @@ pub(super) async fn leave(State(ApiState { node, .. }): State<ApiState>) -> Resu
     ),
 )]
 pub(super) async fn backup(State(ApiState { node, .. }): State<ApiState>) -> Result<impl IntoResponse, Problem> {
-    let disk = node.disk().await?;
+    let (disk, origin) = (node.disk().await?, Origin::of(&node));
     let (sender, mut chunks) = mpsc::channel(4);
     std::thread::spawn(move || {
         // The client detects a failed backup from the missing checksum.
-        if let Err(error) = write(&disk, BufWriter::with_capacity(256 << 10, Chunks(sender))) {
+        if let Err(error) = write(&disk, origin, BufWriter::with_capacity(256 << 10, Chunks(sender))) {
             tracing::warn!(%error, "a backup is incomplete");
         }
     });
@@ -59,8 +57,9 @@ pub(super) async fn backup(State(ApiState { node, .. }): State<ApiState>) -> Res
     Ok(([("content-type", "application/octet-stream")], Body::from_stream(body)))
 }
 
-fn write(disk: &DiskReader, output: impl Write) -> io::Result<()> {
+fn write(disk: &DiskReader, origin: Origin, output: impl Write) -> io::Result<()> {
     let (mut writer, mut written) = (backup::Writer::new(BACKUP_KIND, output)?, Ok(()));
+    writer.record(ORIGIN_RECORD, &serde_json::to_vec(&origin)?)?;
     let scanned = disk.scan(b"", |key, value| {
         if written.is_ok() {
             written = writer.record(key, value);

@@ -28,6 +28,7 @@ rumormill_service::error_responses! {
     pub(super) Absent { 404: "The key has no value.", 410: "The value was deleted." }
     pub(super) BadRead {
         400: "The key has fewer values than `nth` needs.",
+        409: "The key has conflicting values, and `nth` does not choose one.",
         422: "The stored blocks are not valid content.",
     }
     pub(super) NotShared { 404: "The node does not share this content." }

@@ -81,9 +81,8 @@ pub(super) struct Part {
     /// Skip this many bytes.
     #[param(default = 0)]
     from: u64,
-    /// Which of several concurrently written values to read, from 0.
-    #[param(default = 0)]
-    nth: usize,
+    /// Which of several concurrently written values to read, from 0. Required if the key has several.
+    nth: Option<usize>,
 }
 
 /// The type of a value: `file` by default. A directory is a list of names and hashes.
@@ -131,11 +130,14 @@ pub(super) async fn read(
     part: Result<Address<Part>, QueryRejection>,
 ) -> Result<Response, Problem> {
     let Address(Part { from, nth }) = part.map_err(|error| Problem::address(&error))?;
-    let key = key_of(&name);
+    let (key, index) = (key_of(&name), nth.unwrap_or(0));
     let (value, count) = match node.get(key).await? {
-        Content::Values { mut values, .. } if nth < values.len() => {
+        Content::Values { values, .. } if nth.is_none() && values.len() > 1 => {
+            return Ok(conflict(&name, values.len()));
+        }
+        Content::Values { mut values, .. } if index < values.len() => {
             let count = values.len();
-            (values.swap_remove(nth), count)
+            (values.swap_remove(index), count)
         }
         Content::Values { values, .. } => {
             return Err(Problem::bad("nth", format!("the key has {} values, numbered from 0", values.len())));
@@ -151,6 +153,16 @@ pub(super) async fn read(
     };
     response.headers_mut().insert(VALUES, count.into());
     Ok(response)
+}
+
+/// Builds the response to a read that does not choose among a key's `count` values.
+fn conflict(name: &str, count: usize) -> Response {
+    let why = format!(
+        "{name} has {count} conflicting values; choose one from 0 to {} with `rumormill ring get --nth N` or ?nth=N, or \
+         replace all with a put",
+        count - 1
+    );
+    ([(VALUES, HeaderValue::from(count))], Problem::new(StatusCode::CONFLICT, why)).into_response()
 }
 
 /// Read immutable content by its hash, whatever was written or deleted under that key.

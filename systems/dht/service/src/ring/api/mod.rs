@@ -22,11 +22,12 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Node;
+use rumormill_cli::token::is_exposed;
 use rumormill_service::auth::AccessToken;
 use rumormill_service::{http, openapi};
 
 pub use access::{InvitationRequest, Invited, Revocation};
-pub(crate) use admin::{BACKUP_KIND, Left};
+pub(crate) use admin::Left;
 pub(crate) use blocks::{BATCH_BLOCKS, frames, write_frame};
 pub(crate) use gc::Room;
 pub(crate) use keys::VALUES;
@@ -45,14 +46,15 @@ struct ApiState {
 
 impl Api {
     /// Serves HTTP on `listener`. If the node's folder has a `token` file, clients must send that token or, on a closed
-    /// ring, an invitation. A closed or allow-listed ring always requires credentials on a non-loopback address.
+    /// ring, an invitation. Beyond loopback they always need one of these, unless the node's access is
+    /// [`Open`](super::Access::Open).
     ///
     /// # Errors
     /// If the listener has no address, or the token cannot be read.
     pub fn open(node: Node, listener: TcpListener) -> std::io::Result<Self> {
         let token = AccessToken::load(node.folder())?;
         http::Server::spawn(listener, |address| {
-            let is_protected = token.is_some() || (node.is_restricted() && !address.ip().is_loopback());
+            let is_protected = token.is_some() || (is_exposed(address) && !node.is_open_on_purpose());
             let router = http::router(routes(), ApiState { node: node.clone(), http: address }, None);
             if is_protected { router.layer(from_fn_with_state((node, token), access::authorize)) } else { router }
         })
@@ -68,9 +70,9 @@ impl Api {
 
 fn routes() -> OpenApiRouter<ApiState> {
     let description = "A node of a distributed hash table. Any node accepts and returns any value, whichever nodes \
-        store it. Values are raw bytes of any length. Any client that reaches this address can read and write \
-        everything, unless the node has an access token: then every request must send it as a bearer token, or gets \
-        401. On a closed ring, an invitation that grants the request is accepted too.";
+        store it. Values are raw bytes of any length. If the node has an access token, as it has by default beyond \
+        loopback, every request must send it as a bearer token, or gets 401. On a closed ring, an invitation that \
+        grants the request is accepted too.";
     let tags = [
         ("ring", "The nodes, and which keys each stores."),
         ("keys", "Values."),
