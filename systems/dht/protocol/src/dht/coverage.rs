@@ -3,7 +3,7 @@
 //! When all replicas of a range are down, the ring closes around them, and the range's new owner has none of its keys.
 //! So each node durably records the arc, ending at itself, whose keys it has received. Coverage begins at a ring's
 //! founder and spreads only with the data: from an owner to its replicas, from a replica to a new owner, and with a
-//! handoff. A read that finds nothing succeeds only if a node that covers the key has answered, however long that takes.
+//! handoff. A read that finds nothing succeeds only if a node that covers the key has answered.
 //!
 //! With virtual nodes, every node counts as covering everything.
 
@@ -146,8 +146,8 @@ impl Dht {
         self.coverage.fragments.iter().copied().chain(arc)
     }
 
-    /// Returns a covered range whose beginning must be handed off: a fragment that this node does not own, or an arc that
-    /// is longer than what it replicates.
+    /// Returns a covered range whose beginning must be handed off: a fragment that this node does not own, or an arc
+    /// that is longer than what it replicates.
     pub(super) fn misplaced_coverage(&self, cx: &Context<'_, Self>, lease: Duration) -> Option<Range> {
         self.covered_ranges(cx).find(|range| {
             let (first, is_arc) = (next(range.after), range.upto == self.coverage.record.me);

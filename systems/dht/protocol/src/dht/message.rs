@@ -18,7 +18,7 @@ pub(super) const OVER_QUOTA: u64 = 1 << 63;
 /// joined node sets it, because a growing ring must accept writes, and so does a key's only replica.
 pub(super) const IS_NEW: u64 = 1 << 63;
 
-/// The ticket bit that marks a [`Message::Compare`] as the end of a handoff from a node that had every key of the range.
+/// The ticket bit that marks a [`Message::Compare`] as the end of a handoff from a node that covered the range.
 pub(super) const COVERS: u64 = 1 << 63;
 
 /// A message between nodes. `ticket` is a request ID, which the response echoes. It identifies a call at its

@@ -122,7 +122,8 @@ pub(super) fn choose(settings: &Settings, joins: bool, origin: Option<Origin>) -
     if joins {
         return refuse(format!(
             "{why}, and this node has no invitation to the ring that it looks for; use --join with one from \
-             `rumormill ring invite`, --allow FILE, --closed for the first node of a new ring, or --open to admit anyone"
+             `rumormill ring invite`, --allow FILE, --closed for the first node of a new ring, or --open to admit \
+             anyone"
         ));
     }
     Ok(Access::Closed)

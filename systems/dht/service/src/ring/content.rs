@@ -61,7 +61,7 @@ impl Node {
     /// If the nodes that would have the root block are down, or it is invalid.
     pub async fn reading(&self, root: Id, from: u64) -> Result<Option<Reading>, RingError> {
         let Some(first) = self.block(root).await? else {
-            // A read of the key fails if no node can know that the block is missing, which a read of the block does not.
+            // Unlike a read of the block, a read of its key fails if no node can know that it is missing.
             return self.get(root).await.map(|_| None);
         };
         let mut reader = Reader::new(root).skip(from);

@@ -74,9 +74,9 @@ impl Settings {
         let joins = joins || matches!(self.access, Access::Invited(_));
         if joins && !self.found && origin.is_some_and(|origin| !origin.keeps_tombstones) {
             return Err(RingError::Unsafe(format!(
-                "{} is from a backup of release 0.1.3 or earlier, whose rings forgot deletions, so joining could revive \
-                 deleted keys; join a live ring with an empty folder, or add --bootstrap if the ring is a new one that \
-                 is being restored from backups",
+                "{} is from a backup of release 0.1.3 or earlier, whose rings forgot deletions, so joining could \
+                 revive deleted keys; join a live ring with an empty folder, or add --bootstrap if the ring is a new \
+                 one that is being restored from backups",
                 self.folder.display()
             )));
         }

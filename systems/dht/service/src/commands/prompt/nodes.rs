@@ -73,8 +73,8 @@ impl Nodes {
         Ok(Self { folder, program, running: Vec::new(), pids: Pids::default(), members: Arc::default(), started: 0 })
     }
 
-    /// Returns an interrupt handler that kills all node processes and removes their data. If the ring has other members,
-    /// the nodes hand off their keys first.
+    /// Returns an interrupt handler that kills all node processes and removes their data. If the ring has other
+    /// members, the nodes hand off their keys first.
     pub(super) fn interrupt_handler(&self) -> impl Fn() + Send + 'static {
         let (pids, folder) = (Arc::clone(&self.pids), self.folder.path().to_path_buf());
         let members = Arc::clone(&self.members);

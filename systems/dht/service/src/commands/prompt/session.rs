@@ -268,7 +268,9 @@ impl Session {
         let bytes = block_store::read_whole(self.block_store(&ring), key)?;
         let summary = output::plural(bytes.len() as u64, "byte");
         match (file, std::str::from_utf8(&bytes)) {
-            (Some(file), _) => fs::write(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?,
+            (Some(file), _) => {
+                rumormill_fs::replace(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?
+            }
             (None, Ok(text)) if bytes.len() <= PRINTED_MAX && is_plain(text) => output::line(text),
             _ => output::line(&format!("{summary}, too long or not text; save with: R {key} FILE")),
         }

@@ -158,8 +158,8 @@ pub(super) async fn read(
 /// Builds the response to a read that does not choose among a key's `count` values.
 fn conflict(name: &str, count: usize) -> Response {
     let why = format!(
-        "{name} has {count} conflicting values; choose one from 0 to {} with `rumormill ring get --nth N` or ?nth=N, or \
-         replace all with a put",
+        "{name} has {count} conflicting values; choose one from 0 to {} with `rumormill ring get --nth N` or ?nth=N, \
+         or replace all with a put",
         count - 1
     );
     ([(VALUES, HeaderValue::from(count))], Problem::new(StatusCode::CONFLICT, why)).into_response()
