@@ -1,10 +1,12 @@
 //! `rumormill ring`: a DHT of real nodes that are killed, leave and rejoin.
 
+mod access;
 mod durability;
 mod files;
 mod from_bitdrizzle;
 mod jobs;
 mod netns;
+mod outages;
 mod prompt;
 mod refusals;
 mod sharing;

@@ -15,7 +15,7 @@ use super::defaults::Defaults;
 use super::nodes::Nodes;
 use super::{test_file, why};
 use crate::commands::args::JoinTarget;
-use crate::commands::client::{Client, ClientError, Under};
+use crate::commands::client::{Client, ClientError, Source, Under};
 use crate::commands::files::Transfer;
 use crate::commands::{requests, seeds, watch};
 use rumormill_cli::output;
@@ -119,7 +119,7 @@ impl Session {
         if place == Where::Here {
             return Ok(false);
         }
-        match self.client()?.read(name, 0) {
+        match self.client()?.read_source(Source::Key(name, 0), 0) {
             Ok(_) => Ok(true),
             Err(ClientError::Missing(_)) => Ok(false),
             Err(error) => Err(error.into()),
@@ -268,7 +268,9 @@ impl Session {
         let bytes = block_store::read_whole(self.block_store(&ring), key)?;
         let summary = output::plural(bytes.len() as u64, "byte");
         match (file, std::str::from_utf8(&bytes)) {
-            (Some(file), _) => fs::write(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?,
+            (Some(file), _) => {
+                rumormill_fs::replace(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?
+            }
             (None, Ok(text)) if bytes.len() <= PRINTED_MAX && is_plain(text) => output::line(text),
             _ => output::line(&format!("{summary}, too long or not text; save with: R {key} FILE")),
         }
