@@ -109,6 +109,18 @@ fn a_pack_still_fails() {
     project.run("run failure.pack --no-record").expect(1).expect_stdout(&["a exited with the code 7"]);
 }
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn each_reference_to_a_secret_still_finds_its_value() {
+    let project = crate::support::project::Project::empty();
+    fixture::unpack_into("secrets.tar.gz", project.path());
+    for file in ["failures/compose-seed-1.star", "failure.pack"] {
+        project.run(&format!("run {file} --no-record")).expect(1).expect_stdout(&["exited with the code 41"]);
+    }
+    project.shell("rm db.txt");
+    project.run("run failure.pack --no-record").expect(2).expect_stderr(&["db.txt", "set ADMIN, URL"]);
+}
+
 #[test]
 fn a_corpus_opens_and_all_its_runs_are_repeated() {
     let directory = crate::support::folder();

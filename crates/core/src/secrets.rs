@@ -76,7 +76,7 @@ struct Known {
 static KNOWN: RwLock<Known> =
     RwLock::new(Known { by_reference: BTreeMap::new(), masked: [const { Vec::new() }; 256], masks_any: false });
 
-/// Keeps the value of a reference, for hosts that are loaded later or on another machine.
+/// Keeps the value of a reference that no file has, because the command line or a cluster's job has brought it.
 pub fn remember(reference: &str, value: &str) {
     KNOWN.write().unwrap_or_else(PoisonError::into_inner).by_reference.insert(reference.into(), value.into());
 }

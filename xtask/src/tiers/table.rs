@@ -64,6 +64,7 @@ pub const CI: &[&str] = &[
     "rumormill::simulation",
     "rumormill-check",
     "rumormill-cli",
+    "rumormill-compose",
     "rumormill-compose::read",
     "rumormill-core",
     "rumormill-experiment",

@@ -32,17 +32,15 @@ const OTHER_KEYS: &str = "CACHE FOREIGN IDEMPOTENCY PARTITION PRIMARY PUBLIC ROU
 const FLAG_VALUES: &str = "0 1 YES NO TRUE FALSE ON OFF NONE NULL ENABLED DISABLED REQUIRED OPTIONAL TRUST";
 
 /// Each pattern has a credential as its first group, and comes with a name for it.
-const PATTERNS: [(&str, &str); 13] = [
+const PATTERNS: [(&str, &str); 14] = [
     // The user of a URL is a token if it has no password of its own.
     ("token", r#"(?:https?|nats|wss?)://([^\s"'/:@\x1f]+)(?::|:x-oauth-basic)?@"#),
     ("password", r#"://[^\s"'/:\x1f]*:([^\s"'/\x1f]+)@"#),
     // A password with a slash, unlike a port with a path.
     ("password", r#"://[^\s"'/:@\x1f]*:([0-9]*[^\s"'/@0-9\x1f][^\s"'@,\x1f]*)@"#),
-    // Go's driver for MySQL, and the same without a scheme.
-    (
-        "password",
-        r#"(?:^|[\s"'=\x1f])[\w.\x01-]+:([^\s"'/\x1f][^\s"'\x1f]*)@(?:tcp\(|unix\(|\(|/|[\w.\x01-]+:[0-9\x01]{1,5}(?:$|[^\w]))"#,
-    ),
+    // Go's driver for MySQL, a URL without its scheme, and Oracle.
+    ("password", r#"(?:^|[\s"'=\x1f])[\w.\x01-]+:([^\s"'/\x1f][^\s"'\x1f]*)@(?:tcp\(|unix\(|\(|/)"#),
+    ("password", r#"(?:^|[\s"'=\x1f])[\w.\x01-]+:([^\s"'/:\x1f]+)@[\w.\x01-]+:[0-9\x01]{1,5}(?:$|\W)"#),
     ("password", r#"(?:^|[\s"'=\x1f]|thin:|oci:)[\w\x01]+/([^\s"'/@\x1f]+)@(?://|[\w.\x01-]+[:/])"#),
     ("password", r#"\b(?:mysql|mariadb)[\w-]*\b[^;|&\n]*?[ \x1f]-p["']?([^\s"'\x1f]+)"#),
     ("password", r#"\b(?:redis|valkey|keydb)-(?:cli|benchmark)\b[^;|&\n]*?[ \x1f]-a[ \x1f]["']?([^\s"'\x1f]+)"#),
@@ -141,7 +139,7 @@ pub(super) fn find_in(name: &str, value: &str) -> Vec<Found> {
 
 /// Returns the credentials in a text, in order. They do not overlap.
 pub(super) fn find(text: &str) -> Vec<Found> {
-    static COMPILED: LazyLock<[Regex; 13]> = LazyLock::new(|| PATTERNS.map(|(_, it)| compile(it)));
+    static COMPILED: LazyLock<[Regex; 14]> = LazyLock::new(|| PATTERNS.map(|(_, it)| compile(it)));
     static NAME: LazyLock<Regex> = LazyLock::new(|| compile(r"-{0,2}[A-Za-z][\w.-]*"));
 
     let mut candidates = Vec::new();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use rumormill_core::secrets::{mask_from_now_on, remember, remembered};
+use rumormill_core::secrets::{mask_from_now_on, remembered};
 use serde_json::Value as Json;
 
 use super::copies::Ordinary;
@@ -75,8 +75,7 @@ pub fn fill(arguments: &mut Json, folder: &Path, sources: &Sources) -> Result<Se
         outside.extend(credentials::find_in(name, value).into_iter().map(|found| value[found.range].to_owned()));
     }
     let ordinary = Ordinary::of(hosts);
-    for (reference, secret) in &secrets.values {
-        remember(reference, &secret.value);
+    for secret in secrets.values.values() {
         match secret.written_in {
             Some(_) => mask_from_now_on(ordinary.forms_of(&secret.value)),
             None => outside.push(secret.value.clone()),

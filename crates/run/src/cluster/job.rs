@@ -141,7 +141,12 @@ impl Workbench {
     pub(super) fn bundle_of(&self, job: &Job, copy: Option<&Path>) -> Result<(Job, Bundle), Problems> {
         let experiment = self.for_job(job).gallery.find(&self.order_of(job, copy, true)?.experiment)?;
         let bundle = Bundle::of(&experiment, &job.all_values(&experiment)).map_err(problem)?;
-        Ok((Job { file: bundle::file_of(&experiment), secrets: secrets::remembered(), ..job.clone() }, bundle))
+        let mut secrets = BTreeMap::new();
+        if let Some(program) = experiment.program() {
+            let (_, found) = program.arguments_with_secrets(&program.folder, &BTreeMap::new()).map_err(Problem::new)?;
+            secrets.extend(found.values.into_iter().map(|(reference, secret)| (reference, secret.value)));
+        }
+        Ok((Job { file: bundle::file_of(&experiment), secrets, ..job.clone() }, bundle))
     }
 }
 
