@@ -130,7 +130,7 @@ fn a_restored_store_needs_a_token_if_its_original_did() {
     manage(folder, &original, "backup backup").expect(0);
     assert!(!String::from_utf8_lossy(&fs::read(folder.join("backup")).unwrap()).contains(SECRET));
     store_command(folder, "restore backup --dir new").expect(0).expect_stderr(&["new/token"]);
-    for private in ["backup", "new/token", "new/replica-1"] {
+    for private in ["backup", "new/token", "new/replica-1/disk"] {
         assert_eq!(folder.join(private).metadata().unwrap().permissions().mode() & 0o077, 0, "{private}");
     }
     let restored = Store::up(folder, &["--dir", "new"]);

@@ -1,6 +1,7 @@
 //! The storage engine, shared by readers and the committing thread.
 
 use std::io;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -115,6 +116,8 @@ impl StorageEngine {
     fn open_at(&self, path: &Path) -> Result<Open, fjall::Error> {
         let builder = Database::builder(path).cache_size(self.cache_bytes as u64).max_cached_files(Some(OPEN_FILES));
         let database = builder.worker_threads(1).max_journaling_size(JOURNAL_BYTES).open()?;
+        // Another user who could read the database would bypass a server's token. Some file systems have no permissions.
+        _ = std::fs::set_permissions(path, PermissionsExt::from_mode(0o700));
         let memtable = self.cache_bytes.max(MEMTABLE_BYTES_MIN) as u64;
         let separation = self.garbage.as_ref().map(|_| compaction::separation());
         let options = KeyspaceCreateOptions::default().max_memtable_size(memtable).with_kv_separation(separation);

@@ -1,15 +1,13 @@
 //! Creates a store's folder: the cluster file, and a subfolder with a key for each replica and front end.
 
-use std::fs::{self, Permissions};
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::time::Duration;
 
 use crate::{CLUSTER_FILE, Cluster, DISK_FORMAT, Place, Settings};
 use anyhow::{Context as _, bail};
-use rumormill_net::{Identity, PeerKey};
+use rumormill_net::Identity;
 use rumormill_store_protocol::Ack;
 
 use super::args::{Lease, UpArgs};
@@ -144,7 +142,7 @@ pub(super) fn lay_out(
     ports: &mut Ports,
 ) -> anyhow::Result<Cluster> {
     let place = |number: u32, name: String, ports: &mut Ports| -> anyhow::Result<Place> {
-        let key = create_node_folder(&folder.join(&name))?;
+        let key = Identity::load_or_create(&folder.join(&name))?.key();
         Ok(Place { number, key, address: ports.choose(any())?, folder: name.into(), http: None, redis: None })
     };
     let replicas = (1..=count).map(|number| place(number, format!("replica-{number}"), ports));
@@ -162,14 +160,6 @@ pub(super) fn lay_out(
     let spares =
         spares.map(|number| place(number, format!("replica-{number}"), ports)).collect::<anyhow::Result<_>>()?;
     Ok(Cluster { replicas, front_ends, spares, settings, founded: false, disk_format: DISK_FORMAT })
-}
-
-/// Creates a node's folder and returns its key. Other users cannot open the folder, which would bypass the token.
-pub(super) fn create_node_folder(folder: &Path) -> anyhow::Result<PeerKey> {
-    let key = Identity::load_or_create(folder)?.key();
-    fs::set_permissions(folder, Permissions::from_mode(0o700))
-        .with_context(|| format!("cannot make {} private", folder.display()))?;
-    Ok(key)
 }
 
 pub(super) fn any() -> SocketAddr {

@@ -90,7 +90,7 @@ fn create(folder: &Path, hosts: &[Host<'_>], args: &InitArgs) -> anyhow::Result<
     let mut places = |hosts: &[Host<'_>], role: &str, port: u16| {
         let place = |((host, ip), number): (&Host<'_>, u32)| {
             let name = format!("{role}-{number}");
-            let key = super::create::create_node_folder(&folder.join(host).join(&name))?;
+            let key = rumormill_net::Identity::load_or_create(&folder.join(host).join(&name))?.key();
             Ok(Place { number, key, address: (*ip, port).into(), folder: name.into(), http: None, redis: None })
         };
         hosts.iter().zip(&mut numbers).map(place).collect::<anyhow::Result<Vec<Place>>>()
