@@ -1,4 +1,4 @@
-//! Tests of access tokens, and of the warning for a non-loopback listener without one.
+//! Tests of access tokens.
 
 use std::fs;
 use std::time::Duration;
@@ -55,25 +55,6 @@ fn an_invalid_token_is_rejected_without_being_printed() {
     assert!(!run(folder.path(), ["ring", "node", "--token", "two words"]).expect(2).err.contains("words"));
     let drizzle = run(folder.path(), ["ring", "node", "--wire", "bitdrizzle", "--token", "t"]);
     drizzle.expect(2).expect_stderr(&["has no authentication"]);
-}
-
-#[test]
-fn unauthenticated_non_loopback_listeners_print_warning() {
-    let hosts = Hosts::new(1);
-    for (command, exposed) in [
-        ("store up --replicas 1 --http 0.0.0.0:8001 --redis 0.0.0.0:8002", &[][..]),
-        ("ring node --listen 10.77.0.1:8003 --local 0.0.0.0:8004", &["10.77.0.1:8003", "0.0.0.0:8004"]),
-        ("store up --replicas 1 --http 0.0.0.0:8011 --redis 0.0.0.0:8012 --token t", &[]),
-        ("tracker --listen 0.0.0.0:8013 --http 0.0.0.0:8014 --token t", &[]),
-        ("store up --replicas 1", &[]),
-    ] {
-        let _ = fs::remove_file(hosts.folder().join("log"));
-        hosts.serve(1, &format!("rumormill {command}"), "log");
-        let log = hosts.read("log");
-        let warnings: Vec<&str> = log.lines().filter(|line| line.starts_with("warning:")).collect();
-        assert_eq!(warnings.len(), exposed.len(), "{command}: {log}");
-        assert!(exposed.iter().all(|address| warnings.iter().any(|line| line.contains(address))), "{command}: {log}");
-    }
 }
 
 #[test]

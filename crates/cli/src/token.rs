@@ -140,25 +140,6 @@ fn refuse_token(folder: Option<&Path>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Saves this process's token in a folder restored from a backup, which has no token. Warns if the process has none.
-pub fn protect_restored(folder: &Path) -> Result<(), Failure> {
-    if current().is_none() {
-        output::warning(&format!(
-            "a backup holds no access token, so {} has none; if the original had one, start it with --token-file",
-            folder.display()
-        ));
-    }
-    protect(folder)
-}
-
-/// Warns on standard error if other machines can reach `address` without a token. `can` completes the sentence "anyone
-/// who reaches it can ...".
-pub fn warn_if_exposed(address: SocketAddr, can: &str) {
-    if current().is_none() && !address.ip().to_canonical().is_loopback() {
-        output::warning(&format!("{address} has no token: anyone who reaches it can {can}; set one with --token-file"));
-    }
-}
-
 /// HTTP client middleware that adds this process's token to each request.
 pub fn send(mut request: Request<SendBody<'_>>, next: MiddlewareNext<'_>) -> Result<Response<Body>, ureq::Error> {
     if let Some(mut value) = current().and_then(|token| HeaderValue::try_from(format!("Bearer {token}")).ok()) {
