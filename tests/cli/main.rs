@@ -56,4 +56,6 @@ mod supervised;
 mod support;
 mod sweep;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod users_files;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod wording;

@@ -18,7 +18,7 @@ const WORKBENCH: [(&str, &[&str]); 19] = [
     ("tokio", &["assert", "core", "check", "sim", "kernel", "supervisor"]),
     ("fs", &[]),
     ("table", &[]),
-    ("images", &[]),
+    ("images", &["fs"]),
     ("compose", &["core", "table"]),
     ("trace", &["core", "check", "fs"]),
     ("net", &["core", "fs"]),

@@ -136,8 +136,7 @@ impl DebugArgs {
 
     fn open_gdb(&self, host: &str, core: &Core) -> CommandResult {
         output::note(&format!("process {} of {host}, as a core file", core.pid));
-        // Ctrl-C is meant for gdb.
-        _ = ctrlc::set_handler(|| {});
+        crate::interrupt::leave_ctrl_c_to_child();
         let mut gdb = Command::new("gdb");
         if let Some(sysroot) = &core.sysroot {
             for setting in ["sysroot", "solib-search-path"] {
@@ -152,7 +151,7 @@ impl DebugArgs {
 impl Run for DebugArgs {
     fn run(self, context: &Context) -> CommandResult {
         let (workbench, file) = open(context, &self.run)?;
-        let scratch = tempfile::tempdir().map_err(Failure::run)?;
+        let scratch = crate::temp_dir::folder("debug").map_err(Failure::run)?;
         let inquiry = Inquiry { host: self.host.clone(), at: self.at, question: self.question(scratch.path())? };
         let answer = workbench.protocol_of_run(&file)?.inquire(settings_of(&file, 1), &file.checks, inquiry);
         let answer = answer.map_err(|why| Failure::input(anyhow!(why)))?;

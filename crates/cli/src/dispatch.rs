@@ -9,10 +9,11 @@ use clap::{CommandFactory, Parser};
 use rumormill_experiment::Gallery;
 use rumormill_run::Registry;
 
+use crate::destinations::Destinations;
 use crate::{Command, CommandResult, Context, Exit, Failure, Folders, Run, command::parsed, serve::LabArgs};
 use crate::{
-    branch, check, cluster, compare, debug, doctor, explore, help, images, list, maelstrom, new, options, output,
-    recorded, reproduce, run, unknown, verify,
+    branch, check, cluster, compare, debug, doctor, explore, help, images, interrupt, list, maelstrom, new, options,
+    output, recorded, reproduce, run, unknown, verify,
 };
 
 /// Rumormill finds bugs in distributed systems. It runs yours in a deterministic simulator under crashes, partitions
@@ -172,6 +173,14 @@ pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
         Err(problem) => return exit(Err(problem.into())),
     };
     let context = Context { registry, gallery, folders: parsed(&matches) };
+    let destinations = Destinations::of(&table, &matches);
+    if let Err(problem) = destinations.check(&context) {
+        return exit(Err(problem.into()));
+    }
+    // A system's server may have a signal handler of its own.
+    if group(first) != OF_SYSTEMS || !destinations.is_empty() {
+        interrupt::handle_signals();
+    }
     let (name, matches) = matches.subcommand().unwrap_or(("lab", &matches));
     let (command, _) = find(name).expect("the parser accepts only known commands");
     exit((command.run)(matches, &context).map_err(|failure| options::with_suggestions(failure, name)))
@@ -197,6 +206,8 @@ fn table(commands: Vec<clap::Command>) -> clap::Command {
 }
 
 fn exit(result: CommandResult) -> ExitCode {
+    // If a signal is ending the process, this waits: the command may have failed only because its files are gone.
+    rumormill_fs::temporary::remove_all(|| {});
     if let Err(Failure::Input(error) | Failure::Run(error)) = &result {
         output::error(error);
     }

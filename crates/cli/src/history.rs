@@ -1,6 +1,6 @@
 //! `rumormill check --model`: checks Jepsen histories.
 
-mod files;
+pub(crate) mod files;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -208,12 +208,13 @@ fn check_file(
     file: &Path,
     name: &str,
 ) -> anyhow::Result<(History, u8, Option<Value>)> {
+    let page = args.html.clone().unwrap_or_else(|| format!("{name}-timeline.html").into());
+    crate::destinations::refuse_if_same(&page.to_string_lossy(), &page, file)?;
     let history = files::read(file, args.order, checker.limit_scale as u64)?;
     let analysis = checker.check(&history).map_err(|error| match fitting_models(&history, Some(checker.model)) {
         Some(models) => anyhow!("{error}; the operations fit {models}"),
         None => error.into(),
     })?;
-    let page = args.html.clone().unwrap_or_else(|| format!("{name}-timeline.html").into());
     let page = write_timeline(page, &file.to_string_lossy(), &history, &analysis);
     let document = is_json.then(|| {
         let mut document = json!(analysis);

@@ -1,9 +1,18 @@
-//! Handles Ctrl-C and termination signals: the first requests a graceful shutdown, the second exits immediately.
+//! Handles Ctrl-C, SIGTERM and SIGHUP. If the command listens, the first requests a graceful shutdown. Any other
+//! removes the temporary files and exits.
 
+use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
+
+use tokio::signal::unix::{Signal, SignalKind, signal};
 
 type Stop = Box<dyn Fn() + Send>;
+
+/// The one that receives the signals.
+static LISTENER: OnceLock<Interrupt> = OnceLock::new();
+
+static IS_CTRL_C_FOR_CHILD: AtomicBool = AtomicBool::new(false);
 
 /// Records whether the user requested a stop, and holds the callbacks to run when that happens.
 #[derive(Clone, Default)]
@@ -13,19 +22,10 @@ pub struct Interrupt {
 }
 
 impl Interrupt {
-    /// Installs the signal handler. Only the first `Interrupt` of a process receives signals.
+    /// Returns the `Interrupt` of this process. From now on, the first signal only requests a stop.
     pub fn listen() -> Self {
-        let interrupt = Self::default();
-        let shared = interrupt.clone();
-        let listening = ctrlc::set_handler(move || {
-            if shared.requested.swap(true, Ordering::SeqCst) {
-                std::process::exit(130);
-            }
-            shared.stops.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(|stop| stop());
-        });
-        if let Err(error) = listening {
-            tracing::warn!("cannot handle Ctrl-C, so it will exit immediately: {error}");
-        }
+        let interrupt = LISTENER.get_or_init(Self::default).clone();
+        handle_signals();
         interrupt
     }
 
@@ -47,4 +47,71 @@ impl Interrupt {
     pub fn flag(&self) -> &AtomicBool {
         &self.requested
     }
+}
+
+/// Ignores Ctrl-C from now on, since it is meant for a child that has the terminal.
+pub(crate) fn leave_ctrl_c_to_child() {
+    IS_CTRL_C_FOR_CHILD.store(true, Ordering::SeqCst);
+}
+
+/// Makes sure that a signal leaves no temporary files.
+pub(crate) fn handle_signals() {
+    static STARTED: Once = Once::new();
+    STARTED.call_once(|| {
+        if let Err(error) = start_handler() {
+            tracing::warn!("cannot handle Ctrl-C: {error}");
+        }
+    });
+}
+
+fn start_handler() -> io::Result<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
+    let entered = runtime.enter();
+    // A shell starts a background job without Ctrl-C, and `nohup` starts one without SIGHUP.
+    let [is_background, survives_hangup] = [SignalKind::interrupt(), SignalKind::hangup()].map(is_ignored);
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut hangup = if survives_hangup { None } else { Some(signal(SignalKind::hangup())?) };
+    drop(entered);
+    let handle = async move {
+        loop {
+            let kind = tokio::select! {
+                _ = interrupt.recv() => SignalKind::interrupt(),
+                _ = terminate.recv() => SignalKind::terminate(),
+                () = next(&mut hangup) => SignalKind::hangup(),
+            };
+            let is_for_others = IS_CTRL_C_FOR_CHILD.load(Ordering::SeqCst) || is_background && LISTENER.get().is_none();
+            if kind != SignalKind::interrupt() || !is_for_others {
+                stop_or_exit(kind);
+            }
+        }
+    };
+    std::thread::Builder::new().name("signals".into()).spawn(move || runtime.block_on(handle)).map(drop)
+}
+
+async fn next(signal: &mut Option<Signal>) {
+    match signal {
+        Some(signal) => _ = signal.recv().await,
+        None => std::future::pending().await,
+    }
+}
+
+fn is_ignored(kind: SignalKind) -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+    mask.is_some_and(|mask| mask & (1 << (kind.as_raw_value() - 1)) != 0)
+}
+
+fn stop_or_exit(kind: SignalKind) {
+    let code = match LISTENER.get() {
+        Some(listener) if !listener.requested.swap(true, Ordering::SeqCst) => {
+            for stop in listener.stops.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+                stop();
+            }
+            return;
+        }
+        Some(_) => 130,
+        None => 128 + kind.as_raw_value(),
+    };
+    rumormill_fs::temporary::remove_all(|| std::process::exit(code));
 }

@@ -32,6 +32,7 @@ mod cluster;
 mod command;
 mod compare;
 mod debug;
+mod destinations;
 mod dispatch;
 mod doctor;
 mod exhaustive;

@@ -86,6 +86,8 @@ impl Run for PackArgs {
     fn run(self, context: &Context) -> CommandResult {
         let star = self.failure.with_extension("star");
         let file = if star.is_file() { &star } else { &self.failure }.to_string_lossy();
+        // Opening a JSON file decides whether the experiment beside it may run.
+        context.workbench()?.open(&self.failure.to_string_lossy())?;
         let workbench = context.workbench()?.open(&file)?;
         let packing = workbench.prepare_pack(&file)?;
         let mut document = json!({ "files": packing.files, "images": packing.images });
@@ -109,6 +111,7 @@ impl Run for PackArgs {
         }
         let name = Path::new(self.failure.file_name().unwrap_or_default()).with_extension(ENDING);
         let path = self.output.unwrap_or(name);
+        crate::destinations::refuse_if_same(&path.to_string_lossy(), &path, Path::new(&*file))?;
         let is_identical = workbench.write_pack(&packing, &path)?;
         if self.json.json {
             (document["file"], document["is_identical"]) = (json!(path), is_identical.into());

@@ -1,4 +1,4 @@
-//! Crash safety: atomic file replacement, and [child processes](process) that exit with their parent.
+//! Crash safety: atomic file replacement, [temporary files](temporary), and [child processes](process) that exit with their parent.
 //!
 //! Replacement writes a hidden temporary file, fsyncs it, renames it, and fsyncs the directory. Readers see either the
 //! old content or the new, even after a crash. A failed write leaves no temporary file.
@@ -7,17 +7,18 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod process;
+pub mod temporary;
 pub mod token;
 
 use std::fs::File;
 use std::io::{self, Seek, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 /// The permissions of a new file.
 #[derive(Clone, Copy, Debug)]
 pub enum Access {
-    /// The permissions that the umask allows.
+    /// Those of the file that it replaces, or else those that the umask allows.
     Default = 0o666,
     /// Only the owner can read and write the file.
     Private = 0o600,
@@ -44,10 +45,14 @@ pub fn replace_with<T>(path: &Path, access: Access, write: impl FnOnce(&mut File
     };
     let directory = parent(path);
     let create = |path: &Path| File::options().read(true).write(true).create_new(true).mode(access as u32).open(path);
-    let mut temporary = tempfile::Builder::new().make_in(directory, create)?;
-    let result = write(temporary.as_file_mut())?;
-    temporary.as_file().sync_all()?;
-    temporary.persist(path)?;
+    let mut partial = temporary::track(|| tempfile::Builder::new().make_in(directory, create))?;
+    if let (Access::Default, Ok(old)) = (access, path.metadata()) {
+        // Some file systems have no permissions.
+        _ = partial.as_file().set_permissions(PermissionsExt::from_mode(old.permissions().mode() & 0o777));
+    }
+    let result = write(partial.as_file_mut())?;
+    partial.as_file().sync_all()?;
+    temporary::publish(partial, |partial| Ok(partial.persist(path)?))?;
     sync_directory(directory)?;
     Ok(result)
 }
@@ -107,10 +112,25 @@ pub fn parent(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
+/// Returns the project of a canonical folder: the Git repository or else the Cargo workspace around it, or else itself.
+/// A home folder is no project of the folders in it.
+#[must_use]
+pub fn project_around(folder: &Path) -> &Path {
+    let home = std::env::home_dir().and_then(|home| home.canonicalize().ok());
+    let mut project = folder;
+    for above in folder.ancestors().take_while(|above| Some(*above) != home.as_deref() && above.parent().is_some()) {
+        if above.join(".git").exists() {
+            return above;
+        } else if above.join("Cargo.toml").is_file() {
+            project = above;
+        }
+    }
+    project
+}
+
 #[cfg(test)]
 mod tests {
     use std::fs;
-    use std::os::unix::fs::PermissionsExt;
 
     use super::*;
 

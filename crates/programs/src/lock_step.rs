@@ -85,7 +85,9 @@ impl ChildPool {
         timeout: Duration,
         snapshot_memory: usize,
     ) -> Result<Arc<Self>, String> {
-        let folder = tempfile::tempdir().map_err(|error| format!("cannot create a temporary folder: {error}"))?;
+        // The name of the folder has a fixed length, since programs see it.
+        let folder = rumormill_fs::temporary::folder_in(&std::env::temp_dir(), ".tmp");
+        let folder = folder.map_err(|error| format!("cannot create a temporary folder: {error}"))?;
         let folder = folder.keep().display().to_string();
         let scratch = Watchdog::new(&["rm", "-rf", "--", &folder]).map_err(|error| error.to_string())?;
         invocation.command.push(folder);

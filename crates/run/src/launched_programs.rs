@@ -52,7 +52,8 @@ impl Running {
         let each = setup.parameters.count("messages").unwrap_or(0);
         let messages =
             setup.parameters.per_peer("messages").unwrap_or_else(|_| vec![each; setup.peers as usize].into());
-        let temporary = tempfile::tempdir().map_err(|error| format!("cannot create a temporary directory: {error}"))?;
+        let temporary = rumormill_fs::temporary::folder("programs")
+            .map_err(|error| format!("cannot create a temporary directory: {error}"))?;
         let logs = self.sinks.lock().recorder.as_ref().map_or(temporary.path(), |it| it.folder()).join("output");
         let mut invocation = match arguments.get(Program::FUNCTION).and_then(serde_json::Value::as_str) {
             Some(function) => python::launched(&command.concat(), function, &folder),

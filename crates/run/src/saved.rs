@@ -8,6 +8,7 @@ use rumormill_sim::search::{Case, shell_word};
 use rumormill_sim::{Report, StopRule};
 use rumormill_trace::RunFile;
 
+use super::registry::own_projects;
 use super::{Order, Resolved, Workbench};
 
 /// The maximum number of saved files whose names differ only in a numeric suffix.
@@ -66,6 +67,7 @@ impl Workbench {
         // A JSON file has its programs in the experiment file of the same name.
         let twin = experiment.path.as_ref().map(|path| path.with_extension("star")).filter(|path| path.is_file());
         let twin = twin.and_then(|path| self.gallery.find(&path.to_string_lossy()).ok());
+        let twin = twin.filter(own_projects::is_own);
         let protocol = self.protocol_of(twin.as_ref().unwrap_or(experiment)).ok();
         let mut changes: Vec<String> = protocol.iter().flat_map(|it| it.changes_since_saved()).cloned().collect();
         let version = experiment.source.lines().rev().find_map(|line| line.strip_prefix("# ")?.strip_prefix(SAVED_BY));
@@ -114,9 +116,15 @@ pub(super) fn save(
         let written = written(&stem, &file);
         let is_free =
             |file: &Path, text: &str| !file.exists() || std::fs::read_to_string(file).is_ok_and(|old| old == text);
-        if is_free(&file, &written.text) && is_free(&file.with_extension("json"), &json) {
+        let is_matrix_free = written.matrix.iter().all(|(name, text)| is_free(&folder.join(name), text));
+        if is_free(&file, &written.text) && is_free(&file.with_extension("json"), &json) && is_matrix_free {
             write(folder, &file, &written, &json)
                 .map_err(|error| Problem::new(format!("{}: cannot be written: {error}", file.display())))?;
+            if program.is_some()
+                && let Ok(saved) = Experiment::read(&stem, written.text, Some(file.clone()))
+            {
+                own_projects::remember(&saved);
+            }
             return Ok(file);
         }
     }

@@ -7,6 +7,8 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek as _, Write};
 use std::path::Path;
 
+use rumormill_fs::temporary;
+
 const VERSION: u32 = 1;
 
 /// The sentinel length that marks the end of the records.
@@ -151,9 +153,10 @@ pub fn restore_into<E: From<io::Error>>(folder: &Path, fill: impl FnOnce(&Path) 
     let folder = folder.canonicalize().unwrap_or_else(|_| folder.to_path_buf());
     let parent = rumormill_fs::parent(&folder);
     rumormill_fs::create_directories(parent).map_err(named)?;
-    let temporary = tempfile::Builder::new().prefix(".restoring-").tempdir_in(parent).map_err(named)?;
-    fill(temporary.path())?;
-    std::fs::rename(temporary.path(), &folder).and_then(|()| rumormill_fs::sync_directory(parent)).map_err(named)?;
+    let partial = temporary::folder_in(parent, ".restoring-").map_err(named)?;
+    fill(partial.path())?;
+    temporary::publish(partial, |partial| std::fs::rename(partial.path(), &folder)).map_err(named)?;
+    rumormill_fs::sync_directory(parent).map_err(named)?;
     Ok(())
 }
 

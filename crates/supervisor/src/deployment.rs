@@ -3,6 +3,7 @@
 pub(crate) mod accounts;
 pub(crate) mod container;
 pub(crate) mod copies;
+mod data_folders;
 pub(crate) mod declared;
 pub(crate) mod environment;
 pub(crate) mod etc;
@@ -55,6 +56,8 @@ pub struct Deployment {
     declared: Vec<Declared>,
     folder: PathBuf,
     installation: Installation,
+    /// The real paths that its hosts see, even in a [data folder](data_folders).
+    visible: Vec<PathBuf>,
     addresses: Addresses,
     pub(crate) own_tests: OwnTests,
     pub(crate) workload: Option<Workload>,
@@ -90,6 +93,7 @@ impl Deployment {
             declared,
             folder: folder.into(),
             installation: Installation::new(folder, &Environment::current()),
+            visible: Vec::new(),
             workload: None,
             nodes: None,
             code: None,
@@ -133,6 +137,8 @@ impl Deployment {
         open: OpenImage<'_>,
     ) -> Result<Arc<Self>, String> {
         let mut servers = Servers::read(arguments)?;
+        let visible = Vec::from_iter(servers.visible.iter().map(|path| folder.join(path)));
+        let installation = installation.showing(&visible);
         container::create_all(&mut servers.hosts, folder, open)?;
         servers.settle_readiness()?;
         let own_tests = OwnTests::of(&servers)?;
@@ -162,6 +168,7 @@ impl Deployment {
             mutant: mutant.map(|name| name.parse()).transpose()?,
             own_tests,
             installation,
+            visible,
             ..Self::new(hosts, folder, timeout)
         };
         deployment.await_tasks();
@@ -173,7 +180,12 @@ impl Deployment {
     pub fn hosting(code: Code) -> Self {
         let host =
             Declared { command: code.command.clone(), environment: code.environment.clone(), ..Declared::default() };
-        let deployment = Self::new(vec![host], Path::new("/"), code.timeout);
+        let mut deployment = Self::new(vec![host], Path::new("/"), code.timeout);
+        // A test reads its fixtures by their real paths.
+        let here = std::env::current_dir().unwrap_or_default();
+        if here.parent().is_some() {
+            deployment.installation = deployment.installation.showing(&[rumormill_fs::project_around(&here).into()]);
+        }
         Self { has_power_cuts: true, code: Some(Arc::new(code)), ..deployment }
     }
 
@@ -214,12 +226,12 @@ impl Deployment {
 
     /// Makes the programs inherit these variables instead of this process's.
     pub fn inherit(&mut self, environment: Environment) {
-        self.installation = Installation::new(&self.folder, &environment);
+        self.install(Installation::new(&self.folder, &environment));
     }
 
     /// Sets the files and the variables of the hosts without an image.
     pub fn install(&mut self, installation: Installation) {
-        self.installation = installation;
+        self.installation = installation.showing(&self.visible);
     }
 
     /// Returns the paths, from the experiment's folder, of what is copied or mounted into hosts.

@@ -20,7 +20,7 @@ const BINARY: [&str; 2] = ["test.jepsen", "test.fressian"];
 const RESERVE: u64 = 400 << 20;
 
 /// Returns `path` if it is a file, or else the history file of each Jepsen test under that directory.
-pub(super) fn find(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
+pub(crate) fn find(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
     if !path.is_dir() {
         return Ok(vec![path.into()]);
     }

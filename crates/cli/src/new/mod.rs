@@ -7,6 +7,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use rumormill_fs::temporary;
+
 use crate::search_report::shell_word;
 use crate::{CommandResult, Context, Exit, Failure, Run, output};
 pub use source::Source;
@@ -134,6 +136,8 @@ fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: 
     let library = name.replace('-', "_");
     // Write to a sibling folder, so that the final rename is atomic.
     let staging = StagingDir(parent.join(format!(".{name}-{}", std::process::id())));
+    let unwritable = |source| NewError::Write { path: folder.clone(), source };
+    temporary::track(|| fs::create_dir_all(&staging.0).map(|()| &staging.0)).map_err(unwritable)?;
     for (path, text) in template {
         let fill = |text: &str| {
             let text = text.replace("my_service::", "gossip::").replace(EXPECTS_FAILURE, SHOWS_FAILURE);
@@ -142,7 +146,7 @@ fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: 
         };
         write(&staging.0.join(fill(path)), &fill(text))?;
     }
-    fs::rename(&staging.0, &folder).map_err(|source| NewError::Write { path: folder.clone(), source })?;
+    temporary::publish(&staging.0, |staged| fs::rename(staged, &folder)).map_err(unwritable)?;
     Ok(folder)
 }
 

@@ -228,9 +228,13 @@ impl Writer<'_> {
     /// Makes a folder appear complete or not at all.
     pub fn publish(&self, folder: &Path, fill: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<()> {
         let partial = self.store.data.join(PARTIAL);
-        fs::create_dir(&partial)?;
-        let published = fill(&partial).and_then(|()| fs::rename(&partial, folder));
-        published.and(remove_folder(&partial))
+        rumormill_fs::temporary::track(|| fs::create_dir(&partial).map(|()| &partial))?;
+        let filled = fill(&partial);
+        // The next writer uses the same name, so this one gives it up after a failure too.
+        rumormill_fs::temporary::publish(&partial, |partial| {
+            let published = filled.and_then(|()| fs::rename(partial, folder));
+            published.and(remove_folder(partial))
+        })
     }
 
     /// Adds an image whose layers are all present.

@@ -88,6 +88,11 @@ fn write(lab: &Lab, file: &RunFile, new: &New) -> Result<(PathBuf, String), ApiE
     std::fs::create_dir_all(folder).map_err(failed(folder))?;
     // Write the matrix first, so that the experiment never refers to a missing file.
     if let Some((name, csv)) = matrix {
+        if !new.overwrite && std::fs::read(folder.join(&name)).is_ok_and(|old| old != csv.as_bytes()) {
+            return Err(
+                ApiError::conflict(format!("{name} already exists")).next("choose another name, or overwrite it")
+            );
+        }
         rumormill_fs::replace(&folder.join(&name), &csv).map_err(failed(&folder.join(name)))?;
     }
     rumormill_fs::replace(&path, &text).map_err(failed(&path))?;

@@ -60,8 +60,10 @@ fn with_fixed_paths(program: &HostedProgram) -> (Installation, HostedProgram) {
     let is_of_base = |path: &str| path.contains("/lib/python3") && !Path::new(path).starts_with(prefix);
     let in_host = |path: &str| if is_of_base(path) { path.into() } else { installation.in_host(path) };
     let mut greeting: Value = serde_json::from_str(&program.greeting).unwrap_or_default();
+    let mut imported = Vec::new();
     for list in ["path", "files"] {
         for path in greeting[list].as_array_mut().into_iter().flatten() {
+            imported.push(path.as_str().unwrap_or_default().into());
             *path = in_host(path.as_str().unwrap_or_default()).into();
         }
     }
@@ -71,7 +73,7 @@ fn with_fixed_paths(program: &HostedProgram) -> (Installation, HostedProgram) {
     }
     let (interpreter, target) = (in_host(&program.interpreter), in_host(&program.target));
     let fixed = HostedProgram { interpreter, target, variables, greeting: greeting.to_string() };
-    (installation, fixed)
+    (installation.showing(&imported), fixed)
 }
 
 impl Supervisors {

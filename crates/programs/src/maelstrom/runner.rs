@@ -95,7 +95,8 @@ pub fn run_with_report(
     sink: &mut dyn Sink,
     is_interrupted: &dyn Fn() -> bool,
 ) -> Result<Report, String> {
-    let folder = tempfile::tempdir().map_err(|error| format!("cannot create a temporary directory: {error}"))?;
+    let folder = rumormill_fs::temporary::folder("nodes")
+        .map_err(|error| format!("cannot create a temporary directory: {error}"))?;
     let emitter = Emitter::new(sink, options.workload.name().into());
     let mut network = Network::new(emitter, &options.nodes, (options.latency, options.latency_dist), options.seed);
     // Allocate the clients that send `init` first, so that client IDs match Maelstrom's.

@@ -67,13 +67,14 @@ impl Workbench {
         let create = || {
             fs::create_dir_all(parent)?;
             images::export_to(&parent.join(IMAGES), &job.images)?;
-            let folder = tempfile::Builder::new().prefix(&format!("{}-", job.name())).tempdir_in(parent)?;
+            let folder = rumormill_fs::temporary::folder_in(parent, &format!("{}-", job.name()))?;
             fs::create_dir(folder.path().join("shards"))?;
             bundle.unpack(&folder.path().join("files"))?;
             // A rebuild replaces the executable with a new file, so a hard link preserves the current build.
             let program = folder.path().join(PROGRAM);
             fs::hard_link(&self.peer.binary, &program).or_else(|_| fs::copy(&self.peer.binary, &program).map(drop))?;
-            io::Result::Ok(parent.join(folder.keep().file_name().unwrap_or_default()))
+            let folder = rumormill_fs::temporary::publish(folder, |folder| Ok(folder.keep()))?;
+            io::Result::Ok(parent.join(folder.file_name().unwrap_or_default()))
         };
         let folder =
             create().map_err(|error| problem(format!("cannot create a job in {}: {error}", parent.display())))?;

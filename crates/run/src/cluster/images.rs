@@ -29,10 +29,10 @@ fn export_file(folder: &Path, digest: &str) -> PathBuf {
 pub(super) fn export_to(folder: &Path, images: &Images) -> io::Result<()> {
     for digest in images.values().filter(|digest| !export_file(folder, digest).exists()) {
         fs::create_dir_all(folder)?;
-        let mut file = tempfile::NamedTempFile::new_in(folder)?;
+        let mut file = rumormill_fs::temporary::track(|| tempfile::NamedTempFile::new_in(folder))?;
         Cache::of_user().and_then(|cache| cache.export(digest, &mut file)).map_err(io::Error::other)?;
         file.as_file().sync_all()?;
-        file.persist(export_file(folder, digest))?;
+        rumormill_fs::temporary::publish(file, |file| Ok(file.persist(export_file(folder, digest))?))?;
     }
     Ok(())
 }

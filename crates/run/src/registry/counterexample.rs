@@ -4,16 +4,18 @@
 //! test in its field `test`, built with default features; the protocol of the `.star` file with the same name; the
 //! protocol or experiment that `protocol` names, or else the file's name before `-seed-`; the only known protocol that
 //! has the violated property and accepts the parameters. The last two also look in `../experiments`.
+//!
+//! Such a file is data, and may be anybody's. So it starts only the programs of the current project, or the user's own.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use rumormill_experiment::{Experiment, Gallery, Problem, Program, ProgramKind, Setup, Stop, read_text};
 use rumormill_sim::search::{CargoTest, Case};
 use rumormill_sim::{Settings, StopRule};
 
-use super::Runnable;
+use super::{Runnable, own_projects};
 use crate::Workbench;
 use crate::saved::SAVED_BY;
 
@@ -73,9 +75,16 @@ impl Workbench {
         if let Some(linked) = self.linked().find(|(_, it)| is_its_type(&**it) && has_property(case, &**it)) {
             Ok(linked)
         } else if let Some(test) = &case.test {
-            self.serve_from_test(case, test, file)
+            self.serve_from_test(case, test)
         } else if twin.is_file() {
-            self.protocol_with_name(&self.gallery.find(&twin.to_string_lossy())?)
+            let experiment = self.gallery.find(&twin.to_string_lossy())?;
+            if !own_projects::is_own(&experiment) {
+                let what = format!("its program is named by {}, which is outside the current project", twin.display());
+                return Err(
+                    Problem::new(what).next("run this in that project's folder, or run that file if you trust it")
+                );
+            }
+            self.protocol_with_name(&experiment)
         } else {
             self.search_protocol(case, file)
         }
@@ -90,22 +99,24 @@ impl Workbench {
     }
 
     /// Reruns the Cargo test that saved the counterexample. The test then serves its protocol as a lock-step child.
-    fn serve_from_test(&self, case: &Case, test: &CargoTest, file: &Path) -> Result<Named, Problem> {
+    fn serve_from_test(&self, case: &Case, test: &CargoTest) -> Result<Named, Problem> {
         let (command, package) = (test.command(case).map_err(Problem::new)?, &test.package);
         let here = std::env::current_dir().unwrap_or_default();
-        let manifest = |folder: &Path| std::fs::read_to_string(folder.join("Cargo.toml"));
-        let names_package = |folder: &&Path| manifest(folder).is_ok_and(|text| text.contains(&format!("{package:?}")));
-        let folder = test.folder.iter().map(PathBuf::as_path).chain(file.ancestors()).find(names_package);
-        let folder = folder.or_else(|| here.ancestors().find(|folder| manifest(folder).is_ok())).ok_or_else(|| {
-            Problem::new(format!("its protocol is in the crate {package}")).next("run this in that crate's folder")
-        })?;
+        // Cargo runs build scripts, so neither the file's place nor the folder that it names may choose the crate.
+        let advice = match &test.folder {
+            Some(folder) => format!("run this in that crate's folder, which was {}", folder.display()),
+            None => "run this in that crate's folder".into(),
+        };
+        let Some(folder) = here.ancestors().find(|folder| folder.join("Cargo.toml").is_file()) else {
+            return Err(Problem::new(format!("its protocol is in the crate {package}")).next(advice));
+        };
         // All tokio hosts have the same type, so the test's name says more.
         let name = case.protocol.as_ref().unwrap_or(package);
         let name = if name.starts_with("rumormill_tokio::") { &test.name } else { name };
         let protocol = self.registry.load(Program::lock_step(name, command, folder)).map_err(|problem| {
             Problem::new(format!(
-                "the test {} of {package} did not provide {name}. It must compile with the default features; if it was \
-                 renamed, run `cargo test` to save the failure again.\n{problem}",
+                "the test {} of {package} did not provide {name}. It must be in the current project, and compile \
+                 with the default features; if it was renamed, run `cargo test` to save the failure again.\n{problem}",
                 test.name
             ))
         })?;
@@ -116,7 +127,10 @@ impl Workbench {
     /// that has the violated property and accepts the parameters, preferring one whose experiment declares them all.
     fn search_protocol(&self, case: &Case, file: &Path) -> Result<Named, Problem> {
         // In a project, the `experiments` folder is next to `failures`.
-        let gallery = self.gallery.clone().with_folder(file.with_file_name("../experiments"));
+        let mut gallery = self.gallery.clone();
+        if own_projects::is_in_current_project(file) {
+            gallery = gallery.with_folder(file.with_file_name("../experiments"));
+        }
         let experiments: Vec<_> = gallery.entries().into_iter().filter_map(|entry| entry.experiment.ok()).collect();
         let (stem, parameters) = (file.file_stem().unwrap_or_default().to_string_lossy(), case.settings().parameters);
         let name = case.protocol.as_deref().or(stem.split("-seed-").next()).unwrap_or_default();

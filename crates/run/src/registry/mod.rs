@@ -3,7 +3,7 @@
 mod checks;
 mod counterexample;
 mod lookup;
-mod own_projects;
+pub(crate) mod own_projects;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub(crate) mod packed;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

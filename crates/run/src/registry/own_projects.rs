@@ -1,12 +1,13 @@
-//! Remembers, in the user's cache, the Compose files and the saved failures that this user's own commands have run.
+//! Remembers, in the user's cache, the Compose files and the saved failures that this user's own commands have run or saved.
 //!
 //! Options and variables shape the experiment of a Compose file, and a failure can lie anywhere. So no local file shows
 //! that a recorded run's copy is the user's own. A copy that is remembered here is.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use rumormill_core::coverage::hash;
 use rumormill_experiment::{Experiment, Program};
+use rumormill_fs::project_around;
 use rumormill_images::Cache;
 
 /// Returns where a source is remembered. Two copies of a project can have the same, so the first place depends on the
@@ -18,7 +19,7 @@ fn places_of(source: &str) -> Option<[PathBuf; 2]> {
 }
 
 /// If this fails, the experiment of a recorded run is only looked for among the local files.
-pub(super) fn remember(experiment: &Experiment) -> Option<()> {
+pub(crate) fn remember(experiment: &Experiment) -> Option<()> {
     let is_failure = experiment.is_saved_run() && Program::is_named_by(&experiment.source);
     let file =
         std::path::absolute(experiment.path.as_ref().filter(|_| is_failure || experiment.is_compose_file())?).ok()?;
@@ -32,10 +33,35 @@ pub(super) fn remember(experiment: &Experiment) -> Option<()> {
     Some(())
 }
 
+/// Returns the files that have had this source.
+fn files_with(source: &str) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for place in places_of(source).into_iter().flatten() {
+        let entry = serde_json::from_slice::<(PathBuf, String)>(&std::fs::read(place).unwrap_or_default());
+        if let Ok((file, known)) = entry
+            && known == source
+            && file.exists()
+        {
+            files.push(file);
+        }
+    }
+    files
+}
+
 pub(super) fn program_with(name: &str, source: &str) -> Option<Program> {
-    places_of(source)?.iter().find_map(|place| {
-        let (file, known): (PathBuf, String) = serde_json::from_slice(&std::fs::read(place).ok()?).ok()?;
-        let known = Some(known).filter(|known| known == source && file.exists())?;
-        Experiment::read(name, known, Some(file)).ok()?.program()
-    })
+    files_with(source).into_iter().find_map(|file| Experiment::read(name, source, Some(file)).ok()?.program())
+}
+
+/// Whether a file lies in the working directory, in its `failures`, or in the project around it.
+pub(super) fn is_in_current_project(file: &Path) -> bool {
+    let (Ok(here), Ok(file)) = (Path::new(".").canonicalize(), file.canonicalize()) else { return false };
+    let folder = rumormill_fs::parent(&file);
+    folder == here || folder == here.join("failures") || project_around(folder) == project_around(&here)
+}
+
+/// Whether the program of an experiment file may run although the user has only named a file beside it.
+pub(crate) fn is_own(experiment: &Experiment) -> bool {
+    let Some(file) = experiment.path.as_ref().filter(|_| Program::is_named_by(&experiment.source)) else { return true };
+    let is_that_file = |known: &PathBuf| known.canonicalize().ok() == file.canonicalize().ok();
+    is_in_current_project(file) || files_with(&experiment.source).iter().any(is_that_file)
 }

@@ -79,7 +79,7 @@ pub fn unpack(pack: &Path) -> Result<PathBuf, Problem> {
 fn extract(image: &Image, manifest: &Manifest, folder: &Path) -> io::Result<()> {
     let packs = rumormill_fs::parent(folder);
     fs::create_dir_all(packs)?;
-    let partial = tempfile::tempdir_in(packs)?;
+    let partial = rumormill_fs::temporary::folder_in(packs, ".tmp")?;
     copy_folder(image, TOP.as_bytes(), &within(partial.path(), TOP))?;
     let cache = Cache::at(partial.path().join(CACHE));
     for (number, digest) in manifest.images.iter().enumerate() {
@@ -90,7 +90,8 @@ fn extract(image: &Image, manifest: &Manifest, folder: &Path) -> io::Result<()> 
         cache.import(digest, digest, &mut File::open(contents)?).map_err(io::Error::other)?;
     }
     fs::write(partial.path().join(DIGEST), &image.digest)?;
-    fs::rename(partial.path(), folder).or_else(|error| if folder.exists() { Ok(()) } else { Err(error) })
+    let published = rumormill_fs::temporary::publish(partial, |partial| fs::rename(partial.path(), folder));
+    published.or_else(|error| if folder.exists() { Ok(()) } else { Err(error) })
 }
 
 /// An image has no names such as `..`, and this follows none of its links. So nothing is written outside of `to`.

@@ -114,7 +114,8 @@ impl Workbench {
 
         let failed = |error: io::Error| Problem::new(format!("the pack cannot be prepared: {error}"));
         let (images, digests): (_, Vec<String>) = recording.images.into_iter().unzip();
-        let mut packing = Packing { files, images, entries, report, scratch: tempfile::tempdir().map_err(failed)? };
+        let scratch = rumormill_fs::temporary::folder("pack").map_err(failed)?;
+        let mut packing = Packing { files, images, entries, report, scratch };
         let name = format!("{}.star", experiment.name);
         packing.add_text(&format!("{PROJECT}/{name}"), &source).map_err(failed)?;
         if let Ok(json) = fs::read_to_string(Path::new(file).with_extension("json")) {
@@ -139,7 +140,8 @@ impl Workbench {
         let failed = |error: io::Error| Problem::new(format!("{} cannot be written: {error}", output.display()));
         let mut temporary = tempfile::Builder::new();
         temporary.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o666));
-        let partial = temporary.tempfile_in(rumormill_fs::parent(output)).map_err(failed)?;
+        let partial = rumormill_fs::temporary::track(|| temporary.tempfile_in(rumormill_fs::parent(output)));
+        let partial = partial.map_err(failed)?;
         write_image(&packing.entries, BufWriter::new(partial.as_file())).map_err(failed)?;
 
         let file = unpack(partial.path())?.to_string_lossy().into_owned();
@@ -151,7 +153,7 @@ impl Workbench {
         if property(&report) != property(&packing.report) {
             return Err(Problem::new("the packed failure does not replay: it fails in another way").into());
         }
-        partial.persist(output).map_err(|error| failed(error.error))?;
+        rumormill_fs::temporary::publish(partial, |partial| Ok(partial.persist(output)?)).map_err(failed)?;
         Ok(report.digest == packing.report.digest)
     }
 }

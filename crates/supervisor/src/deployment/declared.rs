@@ -41,6 +41,8 @@ pub(crate) struct Servers {
     #[serde(default)]
     pub damaged_files: bool,
     pub mutant: Option<String>,
+    #[serde(default)]
+    pub visible: Vec<String>,
     pub setup_complete: Option<bool>,
     #[serde(default)]
     pub skip_assertions: Vec<String>,

@@ -58,6 +58,12 @@ impl Installation {
         Self { python, ..Self::of(Root::of(image), PROJECT.as_ref(), variables) }
     }
 
+    /// Returns the same files, and also these real paths, even if they lie in a data folder such as `/var/lib`.
+    #[must_use]
+    pub fn showing(self, paths: &[PathBuf]) -> Self {
+        if paths.is_empty() { self } else { Self { root: self.root.showing(paths).into(), ..self } }
+    }
+
     /// Returns the same files, with a record of those that are used from now on.
     #[must_use]
     pub fn recording(&self) -> Self {

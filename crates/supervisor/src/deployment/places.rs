@@ -15,6 +15,7 @@ use std::ffi::OsStr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use super::data_folders::DataFolders;
 use crate::UNMOUNTED_FOLDERS;
 
 /// The path of the experiment's folder.
@@ -46,6 +47,7 @@ pub(crate) enum Located {
 }
 
 /// A real folder and its path in a host. The folders above the two correspond as well, up to the first `_`.
+#[derive(Clone)]
 struct Alias {
     real: PathBuf,
     in_host: PathBuf,
@@ -75,7 +77,7 @@ fn join(folder: &Path, rest: &Path) -> PathBuf {
     folder.components().chain(rest.components()).collect()
 }
 
-fn is_of_system(path: &Path) -> bool {
+pub(super) fn is_of_system(path: &Path) -> bool {
     SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder))
 }
 
@@ -83,18 +85,25 @@ fn has_program(folder: &Path, name: &OsStr) -> bool {
     folder.join(name).metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
 }
 
+#[derive(Clone)]
 pub(crate) struct Places {
     /// The project's comes first.
     aliases: Vec<Alias>,
     /// The folders of the user's `PATH`, without links.
     path: Vec<PathBuf>,
+    pub(super) data: DataFolders,
 }
 
 impl Places {
     pub fn new(project: &Path, path: &str) -> Self {
         let real = project.canonicalize().unwrap_or_else(|_| project.into());
         let path = std::env::split_paths(path).filter_map(|folder| folder.canonicalize().ok()).collect();
-        Self { aliases: vec![Alias { real, in_host: PROJECT.into() }], path }
+        let mut data = DataFolders::of_this_machine();
+        // Hosted code has no folder of its own, and names the root.
+        if real.parent().is_some() {
+            data.show(rumormill_fs::project_around(&real));
+        }
+        Self { aliases: vec![Alias { real, in_host: PROJECT.into() }], path, data }
     }
 
     /// Returns the `PATH` of all hosts.
@@ -118,6 +127,7 @@ impl Places {
         if is_of_system(&canonical) {
             return real.into();
         }
+        self.data.show(real);
         if self.in_host(&canonical) == canonical {
             self.aliases.push(Alias::below(VARIABLES, name.as_ref(), &canonical, "_folder".as_ref()));
         }
@@ -167,10 +177,10 @@ impl Places {
         prefixes.map(|prefix| prefix.join(rest)).find(|real| real.symlink_metadata().is_ok()).map(Located::Real)
     }
 
-    /// Returns what a path leads to, if it is one of the fixed ones.
+    /// Returns what a path leads to, unless that is the real file of the same path.
     pub fn locate(&self, path: &Path) -> Option<Located> {
         if !path.starts_with("/_") && !path.starts_with(TOP) {
-            return None;
+            return self.data.hides(path).then_some(Located::Nothing);
         }
         let link = |target: Option<PathBuf>| target.map(Located::Link);
         let located = if [TOP, LINKS, PROGRAMS].iter().any(|folder| path == Path::new(folder)) {

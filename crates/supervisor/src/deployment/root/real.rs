@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
@@ -75,6 +75,16 @@ impl Root {
         Self { places: Some(places.into()), ..Self::default() }
     }
 
+    pub fn showing(&self, paths: &[PathBuf]) -> Self {
+        let mut root = self.clone();
+        if let Some(places) = &mut root.places {
+            for path in paths {
+                Arc::make_mut(places).data.show(path);
+            }
+        }
+        root
+    }
+
     /// Returns a copy that remembers which of the machine's files are used.
     pub fn recording(&self) -> Self {
         Self { used: Some(Arc::default()), ..self.clone() }
@@ -126,8 +136,8 @@ impl Root {
             Some(Located::Real(real)) if real != Path::new("/tmp") => real,
             Some(_) => return Ok(Vec::new()),
         };
-        let entries =
-            fs::read_dir(real)?.flatten().filter(|entry| !is_unlisted(&as_path(path).join(entry.file_name())));
+        let is_hidden = |path: &Path| is_unlisted(path) || self.places.as_ref().is_some_and(|it| it.data.hides(path));
+        let entries = fs::read_dir(real)?.flatten().filter(|entry| !is_hidden(&as_path(path).join(entry.file_name())));
         let visible = |entry: fs::DirEntry| {
             Some((entry.file_name().into_vec(), visible_type(&entry.path(), entry.file_type().ok()?)?))
         };
