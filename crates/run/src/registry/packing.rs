@@ -80,9 +80,7 @@ struct Owners {
 impl Owners {
     fn around(experiment: &Path) -> Self {
         let home = std::env::home_dir().and_then(|home| home.canonicalize().ok());
-        let mut below_home = experiment.ancestors().take_while(|above| Some(*above) != home.as_deref());
-        let project = below_home.find(|above| above.join(".git").exists()).unwrap_or(experiment).into();
-        Self { experiment: experiment.into(), project, home }
+        Self { experiment: experiment.into(), project: rumormill_fs::project_around(experiment).into(), home }
     }
 
     fn describe(&self, path: &Path, bytes: u64) -> PackedFile {
@@ -141,7 +139,7 @@ impl Workbench {
             folder,
             entries: BTreeMap::new(),
             report,
-            scratch: tempfile::tempdir().map_err(failed)?,
+            scratch: rumormill_fs::temporary::folder("pack").map_err(failed)?,
         };
         let needed_files = packing.add_used_files(recording.installation.used_files(), &recording.secrets);
         let secrets = packing.choose_secrets(recording.secrets);
@@ -178,12 +176,10 @@ impl Workbench {
     pub fn write_pack(&self, packing: &Packing, output: &Path) -> Result<bool, Problems> {
         let failed = |error: io::Error| Problem::new(format!("{} cannot be written: {error}", output.display()));
         let mut temporary = tempfile::Builder::new();
-        temporary.permissions(std::os::unix::fs::PermissionsExt::from_mode(if packing.includes_secrets {
-            0o600
-        } else {
-            0o666
-        }));
-        let partial = temporary.tempfile_in(rumormill_fs::parent(output)).map_err(failed)?;
+        let mode = if packing.includes_secrets { 0o600 } else { 0o666 };
+        temporary.permissions(std::os::unix::fs::PermissionsExt::from_mode(mode));
+        let partial = rumormill_fs::temporary::track(|| temporary.tempfile_in(rumormill_fs::parent(output)));
+        let partial = partial.map_err(failed)?;
         write_image(&packing.entries, BufWriter::new(partial.as_file())).map_err(failed)?;
 
         let file = unpack(partial.path(), &packing.folder)?.to_string_lossy().into_owned();
@@ -195,7 +191,7 @@ impl Workbench {
         if property(&report) != property(&packing.report) {
             return Err(Problem::new("the packed failure does not replay: it fails in another way").into());
         }
-        partial.persist(output).map_err(|error| failed(error.error))?;
+        rumormill_fs::temporary::publish(partial, |partial| Ok(partial.persist(output)?)).map_err(failed)?;
         Ok(report.digest == packing.report.digest)
     }
 }
