@@ -86,8 +86,8 @@ fn folder_after_sweep(parent: &Path, purpose: &str) -> io::Result<TempDir> {
 
 /// A process id means something only on its machine and in its PID namespace, and several may share the temporary folder.
 fn prefix_of(purpose: &str, namespace: u64) -> String {
-    let machine = rustix::system::uname().nodename().to_string_lossy().replace('/', "");
-    format!("rumormill-{purpose}-{machine}-ns{namespace}-")
+    let machine = rustix::system::uname().nodename().to_string_lossy().replace(['/', '-'], "_");
+    format!("rumormill-{purpose}-ns{namespace}.{machine}-")
 }
 
 fn pid_namespace() -> u64 {
