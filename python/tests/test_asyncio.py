@@ -1,5 +1,6 @@
 """Unmodified asyncio programs, each life of each host in a process of its own."""
 
+import os
 import re
 import socket
 import subprocess
@@ -110,6 +111,13 @@ await signalled.wait()
 """)
         assert run(experiment(source))["outcome"] == "completed"
     assert not list(tmp_path.glob("*.db"))
+
+
+def test_a_credential_that_a_host_inherits_is_masked_in_its_log(experiment, monkeypatch):
+    monkeypatch.setenv("DB_URL", "postgres://app:hush-hush@db:5432/shop")
+    file = experiment(script('print("uses", os.environ["DB_URL"], flush=True)'))
+    logs = subprocess.run([os.environ["RUMORMILL"], "logs", file], capture_output=True, text=True, check=True).stdout
+    assert "uses postgres://app:***@db:5432/shop" in logs
 
 
 def test_the_top_level_of_a_file_cannot_change_real_files_or_use_the_network(experiment, tmp_path):

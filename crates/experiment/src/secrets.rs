@@ -48,6 +48,15 @@ fn literals_of(file: &Path) -> Literals {
 }
 
 impl Program {
+    /// Masks the credentials in this process's environment from now on, for a program that inherits it.
+    pub fn mask_inherited_secrets() {
+        let mut variables = BTreeMap::new();
+        for (name, value) in std::env::vars_os() {
+            variables.insert(name.to_string_lossy().into_owned(), value.to_string_lossy().into_owned());
+        }
+        rumormill_compose::mask_variables(&variables);
+    }
+
     /// Returns its arguments with the values of their secrets, and those secrets. The values are among those that a pack
     /// has brought, in the environment, or in the project at `folder`.
     ///

@@ -71,9 +71,7 @@ pub fn fill(arguments: &mut Json, folder: &Path, sources: &Sources) -> Result<Se
     let Filler { mut secrets, defaults, .. } = filler;
     let mut outside = Vec::from_iter(secrets.files.iter().filter_map(|file| files::read(file).ok()));
     // A program can read `.env` through a mount.
-    for (name, value) in &defaults {
-        outside.extend(credentials::find_in(name, value).into_iter().map(|found| value[found.range].to_owned()));
-    }
+    outside.extend(credentials_in(&defaults));
     let ordinary = Ordinary::of(hosts);
     for secret in secrets.values.values() {
         match secret.written_in {
@@ -88,6 +86,24 @@ pub fn fill(arguments: &mut Json, folder: &Path, sources: &Sources) -> Result<Se
         }
     }
     Ok(secrets)
+}
+
+fn credentials_in(variables: &Variables) -> Vec<String> {
+    let mut credentials = Vec::new();
+    for (name, value) in variables {
+        for found in credentials::find_in(name, value) {
+            credentials.push(value[found.range].to_owned());
+        }
+    }
+    credentials
+}
+
+/// Masks the credentials among these variables in all output from now on.
+pub fn mask_variables(variables: &BTreeMap<String, String>) {
+    let ordinary = Ordinary::of(&[]);
+    for credential in credentials_in(variables) {
+        mask_from_now_on(ordinary.forms_of(&credential));
+    }
 }
 
 struct Filler<'a> {

@@ -7,6 +7,7 @@ use rumormill_core::behaviour::Behaviour;
 use rumormill_core::coverage::hash;
 use rumormill_core::dynamic::{self, Dynamic};
 use rumormill_core::facts::{ClientCall, Complaint};
+use rumormill_core::secrets::mask;
 use rumormill_core::trace::{CLIENT, GAVE_UP, OUTPUT};
 use rumormill_core::view::NOTES;
 use rumormill_core::{
@@ -254,8 +255,8 @@ pub(super) fn apply(cx: &mut Context<'_, Remote>, effect: Effect) -> Result<(), 
         Effect::Done => cx.done(),
         Effect::Complete(id, result) => cx.complete(id, &result),
         Effect::Indicate(text) => cx.indicate(Text(text)),
-        Effect::Note(text) => cx.note(text),
-        Effect::Warn(text) => cx.warn(text),
+        Effect::Note(text) => cx.note(mask(&text)),
+        Effect::Warn(text) => cx.warn(mask(&text)),
         Effect::Halt(why) => cx.halt(why),
         Effect::Reach(point) => cx.reach(intern(&point)?),
         Effect::Enter(state) => cx.enter(&state),

@@ -63,6 +63,7 @@ pub(super) fn load(
                 .into());
         }
     };
+    Program::mask_inherited_secrets();
     let timeout = timeout.unwrap_or(TIMEOUT);
     let host = invocation.map(|invocation| match program.arguments.get(Program::ISOLATE) {
         Some(_) => ChildPool::start_isolated(invocation, timeout, snapshot_memory),

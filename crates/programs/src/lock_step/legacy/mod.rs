@@ -194,6 +194,6 @@ impl Guest for Threads<'_, '_> {
     }
 
     fn output(&mut self, _: u8, text: &[u8]) {
-        self.cx.note(String::from_utf8_lossy(text.trim_ascii_end()));
+        self.cx.note(rumormill_core::secrets::mask(&String::from_utf8_lossy(text.trim_ascii_end())));
     }
 }
