@@ -101,7 +101,7 @@ impl Protocol for Abd {
                 if new.0 > self.copy.0 {
                     self.copy = new;
                     match cx.config {
-                        Some(Bug::AcknowledgesEarly) => cx.write_behind(b"copy".into(), postcard::to_stdvec(&new).ok()),
+                        Some(Bug::AcknowledgesEarly) => cx.write_behind(b"copy".into(), postcard::to_vec(&new).ok()),
                         _ => cx.save(b"copy", &new),
                     }
                 }

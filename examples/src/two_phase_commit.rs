@@ -126,7 +126,7 @@ impl TwoPhaseCommit {
         match (cx.config, phase) {
             (Some(Bug::ForgetsVote), Phase::Prepared) => {}
             (Some(Bug::CommitsBeforeLogging), Phase::Ended(true)) if self.seat.peerid == 1 => {
-                cx.write_behind(b"phase".into(), postcard::to_stdvec(&phase).ok());
+                cx.write_behind(b"phase".into(), postcard::to_vec(&phase).ok());
             }
             _ => cx.save(b"phase", &phase),
         }

@@ -227,7 +227,7 @@ fn recorded() -> Result<Vec<Vec<u8>>, Box<dyn Error>> {
         let id = EventId::new(peer.0 as u32, count);
         let mut event = Event::new(id, Instant::ZERO, peer, kind);
         event.name = kind.name().into();
-        event.other = Some(PeerId(2)).filter(|_| matches!(kind, Kind::Sent | Kind::Delivered | Kind::Dropped));
+        event.other = matches!(kind, Kind::Sent | Kind::Delivered | Kind::Dropped).then_some(PeerId(2));
         event.text = "a rumor".repeat(count as usize);
         recorder.event(&event);
     }

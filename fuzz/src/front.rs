@@ -107,7 +107,7 @@ pub fn samples() -> Vec<Vec<u8>> {
         let number = u32::from_be_bytes(key[PREFIXES[kind].len()..].try_into().ok()?);
         Some((kind as u8, number, value.clone()))
     });
-    samples.extend(postcard::to_stdvec(&entries.collect::<Vec<_>>()));
+    samples.extend(postcard::to_vec(&entries.collect::<Vec<_>>()));
     samples
 }
 

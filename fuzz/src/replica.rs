@@ -92,7 +92,7 @@ pub fn samples() -> Vec<Vec<u8>> {
             let kind = PREFIXES.iter().position(|prefix| key.starts_with(prefix))?;
             Some((kind as u8, key[PREFIXES[kind].len()..].to_vec(), value.clone()))
         });
-        samples.push(postcard::to_stdvec(&entries.collect::<Vec<Entry>>()).unwrap_or_default());
+        samples.push(postcard::to_vec(&entries.collect::<Vec<Entry>>()).unwrap_or_default());
     }
     samples.sort();
     samples.dedup();

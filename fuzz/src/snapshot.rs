@@ -28,9 +28,9 @@ pub fn samples() -> Vec<Vec<u8>> {
     let mut samples = Vec::new();
     for signal in SIGNALS {
         let _ = machine.post(signal);
-        samples.extend(postcard::to_stdvec(&machine.snapshot()));
+        samples.extend(postcard::to_vec(&machine.snapshot()));
         machine.run();
-        samples.extend(postcard::to_stdvec(&machine.snapshot()));
+        samples.extend(postcard::to_vec(&machine.snapshot()));
     }
     samples.sort();
     samples.dedup();

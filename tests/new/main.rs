@@ -43,7 +43,7 @@ fn tests_of_a_generated_crate_catch_an_injected_bug() {
     let (passed, printed) = cargo_test(&new, "-- --ignored");
     assert!(!passed && printed.contains("property everyone_hears was violated"), "{printed}");
     assert!(printed.contains("hops: "), "{printed}");
-    replay_printed_command(&printed, &["everyone_hears", "hops: "]);
+    replay_printed_command(&new, &printed, &["everyone_hears", "hops: "]);
 
     let (passed, printed) = cargo_test(&new, "--");
     assert!(passed && printed.contains("100 seeds and ") && printed.contains(" branches passed"), "{printed}");
@@ -84,15 +84,15 @@ fn replay_an_opaque_protocol(new: &Path, source: &str) {
     fs::create_dir(new.join("tests")).unwrap();
     fs::write(new.join("tests/opaque.rs"), opaque).unwrap();
     let (_, printed) = cargo_test(new, "--test opaque -- --ignored");
-    replay_printed_command(&printed, &["opaque::Gossip", "everyone_hears", "hops: "]);
+    replay_printed_command(new, &printed, &["opaque::Gossip", "everyone_hears", "hops: "]);
     fs::remove_dir_all(new.join("tests")).unwrap();
 }
 
-/// Replays the counterexample that a failed test printed, from a different working directory.
-fn replay_printed_command(printed: &str, expected: &[&str]) {
+/// Replays the counterexample that a failed test printed, from a subfolder of its crate.
+fn replay_printed_command(new: &Path, printed: &str, expected: &[&str]) {
     let command = printed.lines().find_map(|line| line.strip_prefix("    rumormill run ")).expect(printed);
-    let (file, elsewhere) = (shlex::split(command).unwrap().remove(0), folder());
-    let mut replay = with_cargo(rumormill(elsewhere.path()));
+    let file = shlex::split(command).unwrap().remove(0);
+    let mut replay = with_cargo(rumormill(&new.join("src")));
     replay.env("CARGO_NET_OFFLINE", "true").args(["replay", &file]);
     finish(replay.spawn().unwrap()).expect(1).expect_stdout(expected);
 }

@@ -56,7 +56,7 @@ fn conditions(rng: &mut Rng) -> Conditions {
         reordering: rng.unit() * 0.3,
         reordering_by: Duration::from_millis(rng.below(300)),
         delay: Duration::from_millis(rng.below(50)),
-        bandwidth: Some(10_000_000).filter(|_| rng.chance(0.3)),
+        bandwidth: rng.chance(0.3).then_some(10_000_000),
         upload: None,
     }
 }

@@ -79,12 +79,12 @@ impl Storage {
     }
 
     fn record(&self, snapshot: Option<&Snapshot>, entries: &[Entry]) -> Result<Vec<u8>> {
-        let bytes = postcard::to_stdvec(&Record {
+        let bytes = postcard::to_vec(&Record {
             snapshot: snapshot.map(Message::write_to_bytes).transpose()?,
             entries: entries.iter().map(Message::write_to_bytes).collect::<Result<_, _>>()?,
             hard_state: self.hard_state.write_to_bytes()?,
         })?;
-        Ok(postcard::to_stdvec(&(checksum(&bytes), bytes))?)
+        Ok(postcard::to_vec(&(checksum(&bytes), bytes))?)
     }
 
     fn rewrite(&mut self) -> Result<()> {

@@ -179,7 +179,7 @@ impl Visit<'_> for Mutator<'_> {
     }
 
     fn visit_item_impl(&mut self, block: &syn::ItemImpl) {
-        let name = block.trait_.as_ref().and_then(|(_, path, _)| path.segments.last());
+        let name = block.trait_.as_ref().and_then(|(path, _)| path.segments.last());
         if !name.is_some_and(|name| PASSIVE_TRAITS.contains(&self.text(&name.ident))) {
             visit::visit_item_impl(self, block);
         }
@@ -210,10 +210,14 @@ impl Visit<'_> for Mutator<'_> {
     }
 
     fn visit_arm(&mut self, arm: &syn::Arm) {
-        if self.text(&arm.pat).contains(OF_INJECTED_BUGS) {
+        let (pattern, guard) = match &arm.pat {
+            syn::Pat::Guard(guarded) => (&*guarded.pat, Some(&guarded.guard)),
+            pattern => (pattern, None),
+        };
+        if self.text(pattern).contains(OF_INJECTED_BUGS) {
             return;
         }
-        if let Some((_, guard)) = &arm.guard {
+        if let Some(guard) = guard {
             self.condition(guard);
         }
         self.visit_expr(&arm.body);

@@ -85,7 +85,7 @@ pub fn persist<P: Protocol>(first: usize, cx: &mut Context<'_, P>, key: &[u8], v
 /// # Panics
 /// When the value cannot be encoded.
 pub fn save<P: Protocol>(first: usize, cx: &mut Context<'_, P>, key: &[u8], value: &impl Serialize) {
-    write(first, cx, key.into(), Some(postcard::to_stdvec(value).expect("the original saves it too")));
+    write(first, cx, key.into(), Some(postcard::to_vec(value).expect("the original saves it too")));
 }
 
 #[test]

@@ -56,7 +56,6 @@ impl Lab {
 
     /// Parses the program's arguments and runs the command. Call it first in `main`, because every real peer process
     /// runs the same binary.
-    #[must_use]
     pub fn main(self) -> ExitCode {
         crate::dispatch::main(self.registry, self.gallery)
     }

@@ -198,7 +198,7 @@ mod tests {
         #[test]
         fn bytes_round_trip_and_compare_like_slices(one: Vec<u8>, other: Vec<u8>) {
             let bytes = Bytes::from(one.as_slice());
-            let sent = postcard::to_stdvec(&bytes).unwrap();
+            let sent = postcard::to_vec(&bytes).unwrap();
             prop_assert_eq!(postcard::from_bytes::<Bytes>(&sent).unwrap(), bytes.clone());
             prop_assert_eq!(bytes.cmp(&Bytes::from(other.clone())), one.cmp(&other));
         }

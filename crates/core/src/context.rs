@@ -123,7 +123,7 @@ impl<'a, P: Protocol> Context<'a, P> {
 
     /// Like [`Context::persist`], for a value that [`Context::load`] reads back. Halts the peer if it cannot be encoded.
     pub fn save(&mut self, key: &[u8], value: &impl Serialize) {
-        match postcard::to_stdvec(value) {
+        match postcard::to_vec(value) {
             Ok(bytes) => self.write(key.into(), Some(bytes)),
             Err(error) => self.halt(format_args!("cannot encode the record {}: {error}", key.escape_ascii())),
         }
@@ -133,7 +133,14 @@ impl<'a, P: Protocol> Context<'a, P> {
     #[must_use]
     pub fn load<T: DeserializeOwned>(&mut self, key: &[u8]) -> Option<T> {
         let value = postcard::from_bytes(&self.stored(key)?);
-        value.map_err(|error| self.halt(format_args!("cannot decode the record {}: {error}", key.escape_ascii()))).ok()
+        if let Err(error) = &value {
+            self.halt(format_args!(
+                "cannot decode the record {}: {}",
+                key.escape_ascii(),
+                crate::wire::describe(error)
+            ));
+        }
+        value.ok()
     }
 
     /// Removes `key` from this peer's disk.

@@ -358,7 +358,7 @@ mod tests {
     fn per_peer_values_round_trip_compactly() {
         let values = Value::PerPeer([3, 3, 3, 0, 0, 7].into());
         let parameters = Parameters([("messages".to_string(), values)].into());
-        let bytes = postcard::to_stdvec(&parameters).unwrap();
+        let bytes = postcard::to_vec(&parameters).unwrap();
         assert!(bytes.len() < 20, "{} bytes", bytes.len());
         assert_eq!(postcard::from_bytes::<Parameters>(&bytes).unwrap(), parameters);
     }

@@ -47,7 +47,7 @@ pub mod time;
 mod topology;
 pub mod trace;
 pub mod view;
-mod wire;
+pub mod wire;
 pub mod wrapping;
 
 pub use bytes::Bytes;

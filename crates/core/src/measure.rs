@@ -1,5 +1,7 @@
 //! Computes the length and hash of an encoded message without a buffer.
 
+use std::convert::Infallible;
+
 use postcard::ser_flavors::Flavor;
 use serde::Serialize;
 
@@ -22,9 +24,11 @@ impl Meter {
 
 impl Flavor for Meter {
     type Output = Measure;
+    type PushError = Infallible;
+    type FinalizeError = Infallible;
 
     #[inline]
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
+    fn try_push(&mut self, byte: u8) -> Result<(), Infallible> {
         self.word = (self.word << 8) | u64::from(byte);
         self.bytes += 1;
         if self.bytes.is_multiple_of(8) {
@@ -36,7 +40,7 @@ impl Flavor for Meter {
 
     /// Equivalent to pushing each byte, but absorbs whole words.
     #[inline]
-    fn try_extend(&mut self, mut data: &[u8]) -> postcard::Result<()> {
+    fn try_extend(&mut self, mut data: &[u8]) -> Result<(), Infallible> {
         while !self.bytes.is_multiple_of(8) && !data.is_empty() {
             self.try_push(data[0])?;
             data = &data[1..];
@@ -48,7 +52,7 @@ impl Flavor for Meter {
     }
 
     #[inline]
-    fn finalize(mut self) -> postcard::Result<Measure> {
+    fn finalize(mut self) -> Result<Measure, Infallible> {
         // Mix in the length, so that trailing zero bytes change the hash.
         self.absorb(self.word ^ (u64::from(self.bytes) << 56));
         Ok(Measure { bytes: self.bytes, hash: mix(self.hash) })
@@ -73,7 +77,7 @@ mod tests {
     proptest! {
         #[test]
         fn measured_length_matches_postcard_encoding(value: (u8, u32, Vec<u16>, String, Option<u64>)) {
-            let encoded = postcard::to_stdvec(&value).unwrap();
+            let encoded = postcard::to_vec(&value).unwrap();
             prop_assert_eq!(measure(&value).bytes as usize, encoded.len());
         }
 

@@ -88,14 +88,14 @@ impl Rng {
     }
 
     /// Returns up to `count` distinct items in random order. Uses Floyd's algorithm, so small samples are cheap.
-    pub fn sample<T: Copy>(&mut self, items: &[T], count: usize) -> smallvec::SmallVec<[T; 16]> {
+    pub fn sample<T: Copy>(&mut self, items: &[T], count: usize) -> smallvec::SmallVec<T, 16> {
         let count = count.min(items.len());
-        let mut picked: smallvec::SmallVec<[usize; 16]> = smallvec::SmallVec::new();
+        let mut picked: smallvec::SmallVec<usize, 16> = smallvec::SmallVec::new();
         for top in items.len() - count..items.len() {
             let candidate = self.below(top as u64 + 1) as usize;
             picked.push(if picked.contains(&candidate) { top } else { candidate });
         }
-        let mut sample: smallvec::SmallVec<[T; 16]> = picked.into_iter().map(|index| items[index]).collect();
+        let mut sample: smallvec::SmallVec<T, 16> = picked.into_iter().map(|index| items[index]).collect();
         self.shuffle(&mut sample);
         sample
     }

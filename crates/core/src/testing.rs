@@ -95,9 +95,9 @@ impl Host for TestHost {
     fn sign(&self, me: PeerId, bytes: &[u8]) -> Signature {
         let mut hash = bytes.iter().fold(mix(me.0), |hash, &byte| mix(hash ^ u64::from(byte)));
         let mut signature = [0; 64];
-        for chunk in signature.chunks_exact_mut(8) {
+        for chunk in signature.as_chunks_mut().0 {
             hash = mix(hash.wrapping_add(1));
-            chunk.copy_from_slice(&hash.to_be_bytes());
+            *chunk = hash.to_be_bytes();
         }
         Signature(signature)
     }

@@ -1,6 +1,8 @@
 //! The wire format of messages.
 
-use postcard::ser_flavors::Flavor;
+use std::convert::Infallible;
+
+use postcard::{DeserializerError, UnexpectedEnd};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -50,7 +52,7 @@ pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
 
     /// Appends the encoded message to `buffer`.
     fn encode(&self, buffer: &mut Vec<u8>) {
-        if let Err(error) = postcard::serialize_with_flavor(self, Append(buffer)) {
+        if let Err(error) = postcard::serialize_with_flavor(self, buffer) {
             // Postcard fails only on a sequence of unknown length (an iterator without a size hint). That is a bug in
             // the message's `Serialize` implementation, and any test that sends the message will catch it.
             unreachable!("message of unknown length: {error}")
@@ -82,29 +84,6 @@ pub fn variant_name(message: &impl Serialize) -> &'static str {
     serde_variant::to_variant_name(message).unwrap_or("message")
 }
 
-/// A postcard flavour that appends whole slices to a buffer. The built-in equivalent copies byte by byte.
-struct Append<'a>(&'a mut Vec<u8>);
-
-impl Flavor for Append<'_> {
-    type Output = ();
-
-    #[inline]
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
-        self.0.push(byte);
-        Ok(())
-    }
-
-    #[inline]
-    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        self.0.extend_from_slice(bytes);
-        Ok(())
-    }
-
-    fn finalize(self) -> postcard::Result<()> {
-        Ok(())
-    }
-}
-
 /// The result of [`Wire::measure`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Measure {
@@ -112,6 +91,22 @@ pub struct Measure {
     pub bytes: u32,
     /// A 64-bit non-cryptographic hash of the encoded message.
     pub hash: u64,
+}
+
+/// The reason why postcard could not encode a value.
+pub type EncodeError = postcard::SerializerError<Infallible, Infallible>;
+
+/// The reason why postcard could not decode a value.
+pub type DecodeError = DeserializerError<UnexpectedEnd, Infallible>;
+
+/// Returns what is wrong with bytes that do not decode. Postcard's own text is the name of a variant, such as "Pop".
+#[must_use]
+pub fn describe(error: &DecodeError) -> &'static str {
+    match error {
+        DeserializerError::Decode(postcard::DecodeError::Pop(_)) => "it ends too early",
+        DeserializerError::Decode(_) | DeserializerError::Custom(_) => "it holds a value that its type cannot have",
+        _ => "its type needs a format that describes itself, as untagged enums and flattened fields do",
+    }
 }
 
 /// The reason why a message could not be decoded.
@@ -133,8 +128,8 @@ pub enum WireError {
         bytes: usize,
     },
     /// The input is not an encoding of this message type.
-    #[error("malformed message: {0}")]
-    Malformed(#[from] postcard::Error),
+    #[error("malformed message: {}", describe(.0))]
+    Malformed(#[from] DecodeError),
     /// The message type is [`Opaque`](crate::wrapping::Opaque).
     #[error("an Opaque message cannot leave the simulator's process; give it a Codec and use Encoded")]
     NoCodec,

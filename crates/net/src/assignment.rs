@@ -118,7 +118,7 @@ impl Assignment {
     /// Encodes the assignment for [`Assignment::read`].
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        match postcard::to_stdvec(self) {
+        match postcard::to_vec(self) {
             Ok(bytes) => bytes,
             Err(error) => unreachable!("an assignment is always serializable: {error}"),
         }

@@ -204,7 +204,7 @@ impl CapabilityChain {
     /// Encodes the chain.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     /// Decodes a chain without verifying it.

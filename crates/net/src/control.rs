@@ -85,7 +85,7 @@ pub(crate) const REPORT_EVERY: Duration = Duration::from_millis(20);
 
 pub(crate) async fn write<T: Serialize>(to: &mut (impl AsyncWrite + Unpin), document: &T) -> io::Result<()> {
     let mut bytes = vec![0; 4];
-    bytes = postcard::to_extend(document, bytes).map_err(io::Error::other)?;
+    bytes = postcard::serialize_with_flavor(document, bytes).map_err(io::Error::other)?;
     let length = bytes.len() - 4;
     if length > MAX_DOCUMENT_BYTES {
         return Err(io::Error::new(io::ErrorKind::InvalidData, format!("document of {length} bytes")));

@@ -239,7 +239,7 @@ mod tests {
         }
         let mut taken = 0;
         while let Some((events, dropped)) = outbox.borrow_mut().take_events(usize::MAX) {
-            let document = postcard::to_stdvec(&crate::control::Up::Trace { events: events.clone(), dropped }).unwrap();
+            let document = postcard::to_vec(&crate::control::Up::Trace { events: events.clone(), dropped }).unwrap();
             assert!(document.len() <= crate::control::MAX_DOCUMENT_BYTES);
             taken += events.len();
         }

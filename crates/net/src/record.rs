@@ -86,9 +86,8 @@ impl PeerRecord {
 
     /// Appends the encoded record to `buffer`.
     pub fn encode(&self, buffer: &mut Vec<u8>) {
-        match postcard::to_extend(self, std::mem::take(buffer)) {
-            Ok(full) => *buffer = full,
-            Err(error) => unreachable!("a record is always serializable: {error}"),
+        if let Err(error) = postcard::serialize_with_flavor(self, buffer) {
+            unreachable!("a record is always serializable: {error}")
         }
     }
 
@@ -153,7 +152,7 @@ impl RecordVerifier {
 }
 
 fn signed_bytes(key: &PeerKey, sequence: u64, addresses: &[SocketAddr]) -> Vec<u8> {
-    let content = postcard::to_stdvec(&(key, sequence, addresses));
+    let content = postcard::to_vec(&(key, sequence, addresses));
     match content {
         Ok(content) => [DOMAIN, &content].concat(),
         Err(error) => unreachable!("a record is always serializable: {error}"),

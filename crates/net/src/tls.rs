@@ -34,6 +34,7 @@ pub(crate) struct Handshakes {
 
 impl Handshakes {
     pub fn new(identity: &Identity, trust: &Trust) -> Result<Self, Error> {
+        #[expect(deprecated, reason = "the provider with post-quantum key exchange builds a large C library")]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let certified = certified(identity)?;
         let verifier = Arc::new(Verifier { trust: trust.clone(), provider: Arc::clone(&provider) });

@@ -50,9 +50,9 @@ pub fn finish<S: Clone + Send + Sync + 'static>(routes: OpenApiRouter<S>) -> (Ro
     for (path, operation) in operations(&mut document) {
         for name in path.split('/').filter_map(|segment| segment.strip_prefix('{')?.strip_suffix('}')) {
             let declared = operation.parameters.get_or_insert_default();
-            if !declared.iter().any(|parameter| parameter.name == name) {
+            if !declared.iter().any(|parameter| matches!(parameter, RefOr::T(parameter) if parameter.name == name)) {
                 let parameter = ParameterBuilder::new().name(name).parameter_in(ParameterIn::Path);
-                declared.push(parameter.required(Required::True).schema(Some(String::schema())).build());
+                declared.push(parameter.required(Required::True).schema(Some(String::schema())).build().into());
             }
         }
     }

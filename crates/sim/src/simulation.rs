@@ -212,7 +212,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
         P::Timer: Serialize,
     {
         let (head, body) = self.backend.save().ok_or_else(SaveError::unsupported_plan)?;
-        Ok(postcard::to_extend(&(body, &head.disk_faults, &head.pending), head.encode()?)?)
+        Ok(postcard::serialize_with_flavor(&(body, &head.disk_faults, &head.pending), head.encode()?)?)
     }
 
     /// Returns the sink.

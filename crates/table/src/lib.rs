@@ -63,7 +63,6 @@ impl Row {
     }
 
     /// Iterates over all cells.
-    #[must_use]
     pub fn cells(&self) -> impl DoubleEndedIterator<Item = &str> + ExactSizeIterator {
         (0..self.ends.len()).map(|column| self.cell(column))
     }

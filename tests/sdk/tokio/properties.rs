@@ -54,7 +54,7 @@ fn the_summary_lists_what_was_never_reached() {
 fn uptimes(cluster: &mut Cluster) {
     for name in ["a", "b"] {
         cluster.host(name, async || {
-            for seconds in 0_u64.. {
+            for seconds in 0..u64::MAX {
                 publish(&seconds);
                 tokio::time::sleep(ms(1000)).await;
             }

@@ -5,14 +5,7 @@ import type { HostState, OutputPage } from "./hosts";
 import type { LogLine, Run } from "./types";
 
 export type MarkKind =
-  | "fault"
-  | "crash"
-  | "restart"
-  | "target"
-  | "note"
-  | "violated"
-  | "done"
-  | "health";
+  "fault" | "crash" | "restart" | "target" | "note" | "violated" | "done" | "health";
 
 /** A notable event on the timeline. */
 export interface Mark {

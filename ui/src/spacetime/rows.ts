@@ -24,7 +24,7 @@ export function parsePeers(text: string, last: number): number[] | null | Error 
 /** Formats a list of peers, writing three or more consecutive numbers as a range. */
 export function formatPeers(peers: readonly number[]): string {
   const parts: string[] = [];
-  for (let i = 0; i < peers.length; ) {
+  for (let i = 0; i < peers.length;) {
     let end = i;
     while (peers[end + 1] === (peers[end] ?? 0) + 1) end += 1;
     if (end - i >= 2) parts.push(`${peers[i]}-${peers[end]}`);

@@ -81,7 +81,7 @@ pub fn read_index(folder: &Path) -> io::Result<Vec<Change>> {
 }
 
 pub fn write_index(folder: &Path, changes: &[Change]) -> io::Result<()> {
-    fs::write(folder.join(INDEX), postcard::to_stdvec(changes).map_err(io::Error::other)?)
+    fs::write(folder.join(INDEX), postcard::to_vec(changes).map_err(io::Error::other)?)
 }
 
 pub fn write_contents(path: &Path, input: &mut dyn Read, size: u64) -> io::Result<()> {

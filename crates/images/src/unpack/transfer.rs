@@ -79,7 +79,7 @@ fn read_record(input: &mut dyn Read, limit: Limit) -> io::Result<Vec<u8>> {
 
 fn write_layer(output: &mut dyn Write, folder: &Path) -> io::Result<()> {
     let changes = layer::read_index(folder)?;
-    write_record(output, &postcard::to_stdvec(&changes).map_err(io::Error::other)?)?;
+    write_record(output, &postcard::to_vec(&changes).map_err(io::Error::other)?)?;
     for (number, change) in changes.iter().enumerate() {
         if let Some(size) = change.file_size() {
             layer::copy_exactly(&mut File::open(layer::contents(folder, number))?, output, size)?;

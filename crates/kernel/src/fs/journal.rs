@@ -169,7 +169,7 @@ impl FileSystem {
             return;
         }
         let key = JournalKey { position: self.position, description: text }.to_string();
-        let mut value = postcard::to_stdvec(event).unwrap_or_default();
+        let mut value = postcard::to_vec(event).unwrap_or_default();
         value.shrink_to_fit();
         self.journal_bytes += RECORD_BYTES + value.len() as u64;
         self.journal.push(Record { key, value, is_awaited });

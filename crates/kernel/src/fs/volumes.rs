@@ -99,7 +99,7 @@ impl Replica {
     }
 
     pub fn record(&mut self, event: Event) {
-        self.outbox.extend(self.volume.is_shared.then(|| postcard::to_stdvec(&event).unwrap_or_default()));
+        self.outbox.extend(self.volume.is_shared.then(|| postcard::to_vec(&event).unwrap_or_default()));
         self.files.apply(event);
     }
 }

@@ -339,7 +339,7 @@ impl EdgeRow {
 
 /// A peer's row in a frame: number, status, done flag, targets, communities and process ID.
 #[derive(Serialize)]
-struct PeerRow(u32, u8, u8, Vec<(u8, u64, u64)>, SmallVec<[u8; 8]>, u32);
+struct PeerRow(u32, u8, u8, Vec<(u8, u64, u64)>, SmallVec<u8, 8>, u32);
 
 impl PeerRow {
     fn new(peerid: u32, peer: Peer, pid: Option<u32>) -> Self {

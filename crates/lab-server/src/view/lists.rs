@@ -7,7 +7,7 @@ use smallvec::SmallVec;
 
 use super::chunks::Chunks;
 
-pub(super) type List = SmallVec<[u8; 8]>;
+pub(super) type List = SmallVec<u8, 8>;
 
 /// A duplicate-free list per peer, stored in a shared trie. Each addition creates at most one node.
 #[derive(Clone, Debug)]
@@ -118,6 +118,6 @@ mod tests {
     fn equal_lists_share_their_storage() {
         let mut lists = Lists::new(1_000_000);
         (0..1_000_000).for_each(|index| assert!(lists.add(index, 3) && lists.add(index, 1)));
-        assert_eq!((lists.tree.nodes.len(), lists.get(999_999)), (2, List::from_slice(&[3, 1])));
+        assert_eq!((lists.tree.nodes.len(), lists.get(999_999)), (2, List::from([3, 1])));
     }
 }

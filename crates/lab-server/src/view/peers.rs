@@ -60,9 +60,9 @@ pub struct Peer {
     /// Whether the peer has declared itself done and met all its progress targets.
     pub done: bool,
     /// The indices of the peer's communities, in order of first appearance.
-    pub communities: SmallVec<[u8; 8]>,
+    pub communities: SmallVec<u8, 8>,
     /// The peer's progress targets, in the order in which they were first reported.
-    pub targets: SmallVec<[Progress; 1]>,
+    pub targets: SmallVec<Progress, 1>,
 }
 
 /// The number of peers that report one progress target, and the number that have met it.
@@ -165,7 +165,7 @@ impl Peers {
 
     /// Returns the peer's progress targets, in the order in which they were first reported.
     #[must_use]
-    pub fn targets(&self, peerid: u32) -> SmallVec<[Progress; 1]> {
+    pub fn targets(&self, peerid: u32) -> SmallVec<Progress, 1> {
         let Some(index) = index(peerid) else { return SmallVec::new() };
         let numbers = self.targets.get(index);
         let progress = |(order, &target): (usize, &u8)| {

@@ -20,7 +20,7 @@ impl Ranges {
     pub fn set(&mut self, peerid: u32, text: &str) {
         let numbers = text.split(' ').take(2 * RANGES_MAX).filter_map(|number| number.parse::<f32>().ok());
         let shares: Vec<f32> = numbers.filter(|share| (0.0..=1.0).contains(share)).collect();
-        let parts: Parts = shares.chunks_exact(2).map(|ends| (ends[0], ends[1])).collect();
+        let parts: Parts = shares.as_chunks().0.iter().map(|&[from, to]| (from, to)).collect();
         if self.of.get(&peerid).is_some_and(|(known, _)| *known == parts) {
             return;
         }

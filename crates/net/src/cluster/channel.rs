@@ -66,7 +66,7 @@ impl Channel {
 impl Sender {
     /// Sends a message, waiting while the queue is full. Connection errors are reported by the [`Receiver`].
     pub async fn send<T: Serialize>(&self, message: &T) {
-        match postcard::to_stdvec(message) {
+        match postcard::to_vec(message) {
             Ok(bytes) => self.send_bytes(bytes).await,
             Err(error) => tracing::error!("cannot encode a message: {error}"),
         }

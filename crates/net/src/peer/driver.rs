@@ -482,7 +482,7 @@ impl<P: Hosted + 'static> Driver<P> {
         if ticket.is_none() && self.held.is_empty() {
             self.apply_effects(now, cause, effects.rest.drain(..));
         } else if ticket.is_some() || !effects.rest.is_empty() {
-            let back = self.held.hold(ticket, (cause, effects.rest.drain(..).collect()));
+            let back = self.held.hold(ticket, (cause, std::mem::take(&mut effects.rest)));
             debug_assert!(back.is_none(), "an activation's effects were not held");
         }
         self.effects = effects;

@@ -245,7 +245,7 @@ impl Connection {
 
     /// Sends a line of a search that the child runs itself, and returns the child's next line.
     pub(super) fn exchange(&mut self, line: &str) -> Option<String> {
-        self.unsent.extend(line.bytes().chain([b'\n']));
+        self.unsent.extend(line.bytes().chain(*b"\n"));
         // If the child hangs, the lock-step search that follows needs its usual timeout.
         self.timeout = Arc::new(self.timeout.load(Ordering::Relaxed).into());
         self.read(|line| Ok(String::from_utf8_lossy(line).into())).ok()

@@ -50,7 +50,8 @@ impl Shard {
     /// When the file cannot be written.
     pub fn write(&self, path: &Path) -> Result<(), Problems> {
         let header = serde_json::to_vec(&(&self.job, self.number)).map_err(problem)?;
-        let mut bytes = postcard::to_extend(&self.payload, [MAGIC, &header, b"\n"].concat()).map_err(problem)?;
+        let mut bytes =
+            postcard::serialize_with_flavor(&self.payload, [MAGIC, &header, b"\n"].concat()).map_err(problem)?;
         bytes.extend(blake3::hash(&bytes).as_bytes());
         rumormill_fs::replace(path, bytes).map_err(|error| problem(format!("cannot write {}: {error}", path.display())))
     }

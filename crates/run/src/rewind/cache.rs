@@ -76,7 +76,7 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
         let front = Retrace::<P>::new(config, Settings { threads: 1, ..settings })?.erase();
         let cache = Cache {
             state_bytes: crate::registry::boxed_bytes(size_of::<P>()),
-            encoded_bytes: |state| Some(postcard::to_stdvec(state.downcast_ref::<P>()?).ok()?.len()),
+            encoded_bytes: |state| Some(postcard::to_vec(state.downcast_ref::<P>()?).ok()?.len()),
             checkpoints: vec![Checkpoint { run: front.clone(), bytes: 0 }],
             ..Cache::new(front, |state| {
                 state.downcast_ref().map(Remote::tree).or_else(|| state.downcast_ref::<P>().map(tree))

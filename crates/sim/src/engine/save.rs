@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rumormill_core::plan::{Conditions, Fault};
+use rumormill_core::wire;
 use rumormill_core::{PeerId, Protocol};
 use serde::{Deserialize, Serialize};
 
@@ -36,7 +37,7 @@ pub(crate) const HELD_UNTIL_RELEASE: u64 = u64::MAX;
 #[error("the run cannot be encoded: {why}")]
 pub struct SaveError {
     why: String,
-    source: Option<postcard::Error>,
+    source: Option<wire::EncodeError>,
 }
 
 impl SaveError {
@@ -49,8 +50,8 @@ impl SaveError {
     }
 }
 
-impl From<postcard::Error> for SaveError {
-    fn from(error: postcard::Error) -> Self {
+impl From<wire::EncodeError> for SaveError {
+    fn from(error: wire::EncodeError) -> Self {
         Self { why: error.to_string(), source: Some(error) }
     }
 }
@@ -66,8 +67,8 @@ pub enum LoadError {
         found: u8,
     },
     /// The input is not an encoded run of this protocol.
-    #[error("not a stored run of this protocol: {0}")]
-    Malformed(#[from] postcard::Error),
+    #[error("not a stored run of this protocol: {}", wire::describe(.0))]
+    Malformed(#[from] wire::DecodeError),
     /// The parts of the input contradict each other.
     #[error("not a stored run: {0}")]
     Inconsistent(&'static str),
@@ -155,8 +156,8 @@ pub(crate) type BodyRead<P> = Body<P, <P as Protocol>::Message, <P as Protocol>:
 
 impl Head {
     /// Encodes the version byte and the head. The caller appends the body.
-    pub(crate) fn encode(&self) -> Result<Vec<u8>, postcard::Error> {
-        postcard::to_extend(self, vec![VERSION])
+    pub(crate) fn encode(&self) -> Result<Vec<u8>, wire::EncodeError> {
+        postcard::serialize_with_flavor(self, vec![VERSION])
     }
 }
 

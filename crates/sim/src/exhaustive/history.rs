@@ -45,7 +45,7 @@ pub(super) fn key(history: &[Entry]) -> Vec<u8> {
         (entry.phase, entry.id, peer, &entry.text, BTreeSet::from_iter(earlier.map(|earlier| earlier.id)))
     }));
     entries.sort();
-    postcard::to_extend(&entries, vec![b'h']).unwrap_or_default()
+    postcard::serialize_with_flavor(&entries, vec![b'h']).unwrap_or_default()
 }
 
 /// Returns the trace events of a history, a millisecond apart.

@@ -85,7 +85,7 @@ impl Space<'_> {
 
     pub fn intern_memory(&mut self, invariants: Vec<Box<dyn Invariant<Dynamic>>>) -> Result<Id, String> {
         let keys: Option<Vec<_>> = invariants.iter().map(|invariant| invariant.key()).collect();
-        let key = keys.and_then(|keys| postcard::to_extend(&keys, vec![b'i']).ok());
+        let key = keys.and_then(|keys| postcard::serialize_with_flavor(&keys, vec![b'i']).ok());
         let key = key.ok_or("the state of a stateful property cannot be serialized or copied; keep only data in it")?;
         Ok(self.intern(key, 0, || Item::Memory(invariants)))
     }

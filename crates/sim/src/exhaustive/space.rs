@@ -196,7 +196,11 @@ impl<'a> Space<'a> {
     }
 
     fn intern_unless_empty<T: serde::Serialize>(&mut self, tag: u8, list: &[T], item: impl FnOnce() -> Item) -> Id {
-        if list.is_empty() { 0 } else { self.intern(postcard::to_extend(list, vec![tag]).unwrap_or_default(), 0, item) }
+        if list.is_empty() {
+            0
+        } else {
+            self.intern(postcard::serialize_with_flavor(list, vec![tag]).unwrap_or_default(), 0, item)
+        }
     }
 
     pub fn local(&self, id: Id) -> &Local {

@@ -116,7 +116,7 @@ pub(super) struct Output {
 
 impl Rest {
     pub fn key(&self) -> Vec<u8> {
-        [&postcard::to_extend(self, vec![b'l']).unwrap_or_default()[..], &self.state_key].concat()
+        [&postcard::serialize_with_flavor(self, vec![b'l']).unwrap_or_default()[..], &self.state_key].concat()
     }
 
     /// Makes this many of the pending writes durable.
@@ -153,7 +153,7 @@ impl Action {
 impl Output {
     /// Returns bytes that identify what other peers and the clients can see of the step.
     pub fn key(&self) -> Vec<u8> {
-        postcard::to_stdvec(&(&self.sends, &self.entries, self.panic.is_some())).unwrap_or_default()
+        postcard::to_vec(&(&self.sends, &self.entries, self.panic.is_some())).unwrap_or_default()
     }
 }
 

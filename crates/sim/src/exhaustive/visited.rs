@@ -50,7 +50,7 @@ impl Visited {
     /// Reserves room for this many insertions, unless the table would then be more than three quarters full.
     pub fn reserve(&self, count: u64) -> bool {
         let add = |used| Some(used + count).filter(|used| *used <= self.bytes() / 8 / 4 * 3);
-        self.used.fetch_update(Relaxed, Relaxed, add).is_ok()
+        self.used.try_update(Relaxed, Relaxed, add).is_ok()
     }
 
     /// Gives back room that was not needed.

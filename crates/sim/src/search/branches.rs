@@ -157,7 +157,7 @@ impl Worker<'_> {
 
 /// Calls a function in a copy of this process, and takes over its changes to the output.
 fn in_fork(fork: Fork, output: &mut JobOutput, mut call: impl FnMut(&mut JobOutput) -> Option<()>) -> Option<()> {
-    let result = fork(&mut || postcard::to_stdvec(&(call(output), &*output)).unwrap_or_default());
+    let result = fork(&mut || postcard::to_vec(&(call(output), &*output)).unwrap_or_default());
     let Some((returned, changed)) = result.and_then(|result| postcard::from_bytes(&result).ok()) else {
         output.is_incomplete = true;
         return None;

@@ -34,7 +34,7 @@ impl Worker<'_> {
             settings: self.search.settings_of(job.seed()),
             properties: subject.names().into_iter().map(Into::into).collect(),
         };
-        let output = isolate(&postcard::to_stdvec(&request).ok()?, self.is_over);
+        let output = isolate(&postcard::to_vec(&request).ok()?, self.is_over);
         output.and_then(|output| postcard::from_bytes(&output).ok()).or((self.is_over)().then(JobOutput::default))
     }
 }
@@ -48,6 +48,6 @@ impl Subject {
         let search = Search::with_threads(self.checking(&properties), 0..=0, move |_| settings.clone(), 1);
         let worker = Worker { search: &search, is_over: &|| false, fork: Some(fork) };
         let output = worker.run_here(&job);
-        postcard::to_stdvec(&output).ok().filter(|_| !output.is_incomplete)
+        postcard::to_vec(&output).ok().filter(|_| !output.is_incomplete)
     }
 }

@@ -21,7 +21,7 @@ impl fmt::Display for Tree {
             Self::List { more, .. } => ("", ["[", "]"], *more),
         };
         let items = if let Self::List { items, .. } = self { items.as_slice() } else { &[] };
-        let fields = self.fields().iter().map(|(key, tree)| (Some(key).filter(|_| !is_tuple), tree));
+        let fields = self.fields().iter().map(|(key, tree)| ((!is_tuple).then_some(key), tree));
         write!(f, "{name}{open}")?;
         for (index, (key, tree)) in fields.chain(items.iter().map(|tree| (None, tree))).enumerate() {
             f.write_str(if index > 0 { ", " } else { "" })?;

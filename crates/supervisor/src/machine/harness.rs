@@ -140,7 +140,7 @@ impl Harness {
     }
 
     pub fn add_order(&mut self, line: &str) {
-        self.orders.extend(line.bytes().chain([b'\n']));
+        self.orders.extend(line.bytes().chain(*b"\n"));
     }
 
     /// Says that all threads wait, and returns whether the reader must be unparked to learn that.

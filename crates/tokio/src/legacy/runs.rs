@@ -42,7 +42,7 @@ pub(crate) struct Channel(BufReader<UnixStream>);
 
 impl Channel {
     fn send(&mut self, value: &impl Serialize) -> io::Result<()> {
-        let mut frame = postcard::to_extend(value, vec![0; 4]).map_err(io::Error::other)?;
+        let mut frame = postcard::serialize_with_flavor(value, vec![0; 4]).map_err(io::Error::other)?;
         let length = frame.len() as u32 - 4;
         frame[..4].copy_from_slice(&length.to_ne_bytes());
         self.0.get_mut().write_all(&frame)

@@ -44,7 +44,7 @@ pub(crate) fn write(message: &Message, stamp: Option<&Stamp>) -> Vec<u8> {
         }
     };
     // Encoding into a vector cannot fail.
-    postcard::to_extend(&(form, stamp), Vec::with_capacity(TYPICAL_BYTES)).unwrap_or_default()
+    postcard::serialize_with_flavor(&(form, stamp), Vec::with_capacity(TYPICAL_BYTES)).unwrap_or_default()
 }
 
 /// Publishes queued messages in batches until every sender is dropped.

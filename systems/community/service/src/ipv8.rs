@@ -72,7 +72,8 @@ impl<A: Application> Codec<CommunityPeer<A>> for Ipv8 {
                 REQUEST => flags |= ADVICE,
                 _ => addresses.extend(it.introduced.unwrap_or([NO_ADDRESS; 2])),
             }
-            let summary = it.summary.and_then(|summary| postcard::to_extend(&summary, SUMMARY.to_vec()).ok());
+            let summary =
+                it.summary.and_then(|summary| postcard::serialize_with_flavor(&summary, SUMMARY.to_vec()).ok());
             packet(id, &addresses, &[&[flags][..], &it.id.to_be_bytes(), &summary.unwrap_or_default()].concat())
         };
         match message {

@@ -174,7 +174,7 @@ impl Flood {
         } else {
             self.store_bare(cx, id);
         }
-        self.push(cx, None, SmallVec::from_slice(&[id]));
+        self.push(cx, None, SmallVec::from([id]));
         self.report(cx);
         if id.number < self.share {
             cx.set_timer(cx.config.create_every, Timer::Create);
@@ -190,7 +190,7 @@ impl Flood {
             });
             return;
         }
-        let mut fresh: SmallVec<[ItemId; 1]> = SmallVec::new();
+        let mut fresh: SmallVec<ItemId, 1> = SmallVec::new();
         for &id in ids {
             if self.in_range(cx, from, id) && !self.held.contains(id) {
                 self.store_bare(cx, id);
@@ -206,7 +206,7 @@ impl Flood {
             cx.indicate(Indication::Misbehaved { peer: from, why: "a signed message, although signatures are off" });
             return;
         }
-        let mut fresh: SmallVec<[ItemId; 1]> = SmallVec::new();
+        let mut fresh: SmallVec<ItemId, 1> = SmallVec::new();
         for item in items {
             if !self.in_range(cx, from, item.id) || self.held.contains(item.id) {
                 continue;
@@ -245,7 +245,7 @@ impl Flood {
     }
 
     /// Pushes newly received messages to neighbors other than the sender, and reports this peer's progress.
-    fn spread(&mut self, cx: &mut Context<'_, Self>, from: PeerId, fresh: SmallVec<[ItemId; 1]>) {
+    fn spread(&mut self, cx: &mut Context<'_, Self>, from: PeerId, fresh: SmallVec<ItemId, 1>) {
         if !fresh.is_empty() {
             self.push(cx, Some(from), fresh);
             self.report(cx);
@@ -253,11 +253,11 @@ impl Flood {
     }
 
     /// Sends messages to at most [`Config::fanout`] neighbors, excluding their sender.
-    fn push(&self, cx: &mut Context<'_, Self>, from: Option<PeerId>, fresh: SmallVec<[ItemId; 1]>) {
+    fn push(&self, cx: &mut Context<'_, Self>, from: Option<PeerId>, fresh: SmallVec<ItemId, 1>) {
         let neighbors = cx.neighbors;
         let (fanout, signed) = (cx.config.fanout, cx.config.signed);
-        let batches: SmallVec<[Message; 1]> = match fresh.as_slice() {
-            &[ItemId { author, number }] if !signed => SmallVec::from_buf([Message::Push { author, number }]),
+        let batches: SmallVec<Message, 1> = match fresh.as_slice() {
+            &[ItemId { author, number }] if !signed => SmallVec::from([Message::Push { author, number }]),
             [id] => self.item(id).map(|item| Message::PushSigned(Arc::clone(item))).into_iter().collect(),
             many => self.batches(signed, many.iter().copied()).into_iter().collect(),
         };

@@ -328,7 +328,7 @@ impl Membership {
 
     fn save_incarnation(&self, cx: Cx<'_, '_>) {
         // Encoding an integer cannot fail.
-        let bytes = postcard::to_stdvec(&self.incarnation).unwrap_or_default();
+        let bytes = postcard::to_vec(&self.incarnation).unwrap_or_default();
         cx.persist(KEY, &bytes);
     }
 }

@@ -21,9 +21,9 @@ pub(super) struct Probe {
     number: u32,
     target: PeerId,
     /// The members that were sent a ping-req. At most [`Config::indirect`].
-    asked: SmallVec<[PeerId; 4]>,
+    asked: SmallVec<PeerId, 4>,
     /// The members in `asked` that responded with a nack.
-    nacks: SmallVec<[PeerId; 4]>,
+    nacks: SmallVec<PeerId, 4>,
 }
 
 /// Pending pings on behalf of other members, by sequence number. At most [`RELAYS_MAX`].

@@ -39,12 +39,12 @@ pub(super) struct Suspicion {
     since: Instant,
     time: SuspicionTime,
     /// The member that raised the suspicion, followed by up to `wanted` members that confirmed it.
-    by: SmallVec<[PeerId; 4]>,
+    by: SmallVec<PeerId, 4>,
 }
 
 impl Suspicion {
     pub(super) fn new(now: Instant, incarnation: u32, by: PeerId, time: SuspicionTime) -> Self {
-        Self { incarnation, since: now, time, by: SmallVec::from_slice(&[by]) }
+        Self { incarnation, since: now, time, by: SmallVec::from([by]) }
     }
 
     /// Records a confirmation. Returns whether it counted and should be disseminated.

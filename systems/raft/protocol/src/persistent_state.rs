@@ -71,7 +71,7 @@ impl Vote {
 }
 
 pub(super) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    match postcard::to_stdvec(value) {
+    match postcard::to_vec(value) {
         Ok(bytes) => bytes,
         // Postcard fails only on a sequence of unknown length, a programming error that any test would catch.
         Err(error) => unreachable!("a value of unknown length: {error}"),

@@ -42,7 +42,7 @@ impl<A: Application> Packed<A> {
 
 fn pack<A: Application>(record: &Record<A>) -> Box<[u8]> {
     let usual = postcard::to_slice(record, &mut [0; USUAL_BYTES]).map(|bytes| Box::from(&*bytes));
-    match usual.or_else(|_| postcard::to_stdvec(record).map(Vec::into_boxed_slice)) {
+    match usual.or_else(|_| postcard::to_vec(record).map(Vec::into_boxed_slice)) {
         Ok(bytes) => bytes,
         // Postcard fails only on types of unknown length: a programming error that any test would reveal.
         Err(error) => unreachable!("a record of unknown length: {error}"),

@@ -123,7 +123,7 @@ impl RetiredIncarnations {
             return;
         }
         let is_lost = |(slot, count)| self.get(slot).filter(|ended| count > ended.last);
-        let lost: SmallVec<[RetiredIncarnation; 4]> = timestamp.parts().filter_map(is_lost).collect();
+        let lost: SmallVec<RetiredIncarnation, 4> = timestamp.parts().filter_map(is_lost).collect();
         for RetiredIncarnation { slot, last, nth } in lost {
             timestamp.set(slot, last);
             timestamp.raise(Slot::RETIRED, nth);
@@ -137,7 +137,7 @@ impl RetiredIncarnations {
             return 0;
         }
         let of = |(slot, count)| self.get(slot).filter(|&ended| which(ended, count));
-        let gone: SmallVec<[RetiredIncarnation; 4]> = timestamp.parts().filter_map(of).collect();
+        let gone: SmallVec<RetiredIncarnation, 4> = timestamp.parts().filter_map(of).collect();
         gone.iter().for_each(|ended| timestamp.set(ended.slot, 0));
         gone.iter().map(|ended| ended.nth).max().unwrap_or(0)
     }

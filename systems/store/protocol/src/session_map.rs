@@ -114,7 +114,7 @@ mod tests {
             let middle = SessionId(10 << 64 | 10);
             let after = model.iter().filter(|(id, _)| **id > middle).map(|(&id, value)| (id, value));
             prop_assert!(entries.after(Some(middle)).eq(after));
-            prop_assert_eq!(postcard::to_stdvec(&entries).unwrap(), postcard::to_stdvec(&model).unwrap());
+            prop_assert_eq!(postcard::to_vec(&entries).unwrap(), postcard::to_vec(&model).unwrap());
         }
     }
 }

@@ -56,7 +56,7 @@ pub enum TokenError {
 impl fmt::Display for Token {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // Encoding numbers and lists of known length cannot fail.
-        let bytes = postcard::to_stdvec(self).map_err(|_| fmt::Error)?;
+        let bytes = postcard::to_vec(self).map_err(|_| fmt::Error)?;
         write!(f, "{PREFIX}{}", URL_SAFE_NO_PAD.encode(bytes))
     }
 }

@@ -51,13 +51,13 @@ impl fmt::Debug for Slot {
 /// A vector clock. Entries are sorted by slot, and zero entries are omitted.
 #[derive(Default, PartialEq, Eq, Hash, Serialize)]
 #[serde(transparent)]
-pub struct Timestamp(SmallVec<[(Slot, u64); USUAL_PARTS]>);
+pub struct Timestamp(SmallVec<(Slot, u64), USUAL_PARTS>);
 
 /// Copies the entries in bulk, which `derive` would not do. This matters because every call clones a label or two.
 impl Clone for Timestamp {
     #[inline]
     fn clone(&self) -> Self {
-        Self(SmallVec::from_slice(&self.0))
+        Self(SmallVec::from(&self.0[..]))
     }
 }
 
@@ -191,7 +191,7 @@ impl fmt::Debug for Timestamp {
 /// Rejects input that is not in canonical form.
 impl<'de> Deserialize<'de> for Timestamp {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let parts = SmallVec::<[(Slot, u64); USUAL_PARTS]>::deserialize(deserializer)?;
+        let parts = SmallVec::<(Slot, u64), USUAL_PARTS>::deserialize(deserializer)?;
         if parts.len() > MAX_SLOTS {
             return Err(D::Error::custom(format!(
                 "a vector timestamp with {} entries; the limit is {MAX_SLOTS}",
@@ -246,14 +246,14 @@ mod tests {
 
         #[test]
         fn timestamp_round_trips_through_postcard(a in timestamps()) {
-            let bytes = postcard::to_stdvec(&a).unwrap();
+            let bytes = postcard::to_vec(&a).unwrap();
             prop_assert_eq!(postcard::from_bytes::<Timestamp>(&bytes).unwrap(), a);
         }
 
         #[test]
         fn non_canonical_encodings_are_rejected(parts in prop::collection::vec((0..4_u64, 0..3_u64), 0..5)) {
             let parts: Vec<(Slot, u64)> = parts.into_iter().map(|(number, count)| (slot(number), count)).collect();
-            let bytes = postcard::to_stdvec(&parts).unwrap();
+            let bytes = postcard::to_vec(&parts).unwrap();
             match postcard::from_bytes::<Timestamp>(&bytes) {
                 Ok(timestamp) => prop_assert_eq!(timestamp.parts().collect::<Vec<_>>(), parts),
                 Err(_) => prop_assert!(

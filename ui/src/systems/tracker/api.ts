@@ -16,13 +16,7 @@ export interface NodeStatus {
 }
 
 export type NodeEvent =
-  | "REGISTER"
-  | "UPDATE"
-  | "REMOVE"
-  | "PROBE_OK"
-  | "PROBE_FAIL"
-  | "LEAVE"
-  | "GONE";
+  "REGISTER" | "UPDATE" | "REMOVE" | "PROBE_OK" | "PROBE_FAIL" | "LEAVE" | "GONE";
 
 export interface MembershipEvent {
   ago_s: number;

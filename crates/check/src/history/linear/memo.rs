@@ -12,11 +12,11 @@ pub(super) struct Linearized {
     /// The number of leading completed operations, in invocation order, that have all been linearized.
     pub(super) upto: usize,
     /// A bit set of the linearized operations beyond the first `upto`.
-    pub(super) further: SmallVec<[u64; 2]>,
+    pub(super) further: SmallVec<u64, 2>,
 }
 
 /// The sets of pending operations that were linearized on the ways to a configuration.
-pub(super) type Ways = SmallVec<[Box<[usize]>; 1]>;
+pub(super) type Ways = SmallVec<Box<[usize]>, 1>;
 
 /// The linearized operations, and the number of the state after them.
 type Configuration = (Linearized, usize);

@@ -165,7 +165,7 @@ impl Store {
         }
         let answer = if operation.is_update() {
             let label = self.update(node, &mut operation, label);
-            Some(label).filter(|_| self.rng.below(20) > 0)
+            (self.rng.below(20) > 0).then_some(label)
         } else {
             operation.kind = self.read(node, operation.kind);
             Some(self.nodes[node].label.clone())

@@ -30,6 +30,7 @@ unsafe fn system_call(call: Call) -> i64 {
 macro_rules! replace {
     ($($name:ident($($argument:ident)*) = $number:ident;)*) => {$(
         #[unsafe(no_mangle)]
+        #[allow(suspicious_runtime_symbol_definitions, reason = "each argument is declared as its register")]
         unsafe extern "C" fn $name($($argument: u64),*) -> i64 {
             let [a, b, c, d, e, f, ..] = [$($argument,)* 0, 0, 0, 0, 0];
             // SAFETY: the caller upholds the contract of libc's function, which is that of the system call.

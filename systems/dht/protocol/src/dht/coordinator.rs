@@ -46,13 +46,13 @@ struct Call {
     is_fresh: bool,
     /// The number of nodes contacted so far, counted from the front of `nodes`.
     asked: usize,
-    answered: SmallVec<[PeerId; 4]>,
+    answered: SmallVec<PeerId, 4>,
     /// The number of responses from replicas that report their data as complete.
     #[serde(rename = "whole")]
     complete_responses: usize,
     /// The fingerprint of the versions in each response, in the same order as `answered`.
     #[serde(rename = "prints")]
-    fingerprints: SmallVec<[u128; 2]>,
+    fingerprints: SmallVec<u128, 2>,
     /// The merged versions of all responses.
     found: Versions,
     /// Whether a read found no value, but all responses came from nodes whose data may be incomplete.
@@ -180,7 +180,7 @@ impl Dht {
         let remembered = || self.routes.find(key).filter(|known| !is_exact && known.nodes[0].peer() != cx.me);
         match own.as_ref().or_else(remembered) {
             Some(known) => {
-                let nodes = Nodes::from_slice(&known.nodes);
+                let nodes = Nodes::from(&known.nodes[..]);
                 self.located(cx, ticket, nodes, own.is_some());
             }
             None => self.drive(cx, |ring, cx| ring.on_request(cx, ring::Request::Lookup(key))),
@@ -193,7 +193,7 @@ impl Dht {
             |(&ticket, call): (&u64, &Call)| (call.key == key && call.stage == Stage::Locating).then_some(ticket);
         let tickets: Vec<u64> = self.calls.open.iter().filter_map(waits).collect();
         for ticket in tickets {
-            self.located(cx, ticket, Nodes::from_slice(owners), true);
+            self.located(cx, ticket, Nodes::from(owners), true);
         }
     }
 

@@ -107,7 +107,7 @@ impl Dht {
 
     fn set_coverage(&mut self, cx: &mut Context<'_, Self>, record: Record) {
         if std::mem::replace(&mut self.coverage.record, record) != record {
-            cx.write(disk_key(cx.config.copies).to_vec(), postcard::to_stdvec(&record).ok());
+            cx.write(disk_key(cx.config.copies).to_vec(), postcard::to_vec(&record).ok());
         }
     }
 

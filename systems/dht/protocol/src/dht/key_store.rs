@@ -258,7 +258,7 @@ impl KeyStore {
         } else if record.versions != before {
             record.fingerprint = fingerprint(key, &record.versions);
             self.summarize(key, &record.versions, record.fingerprint);
-            cx.write(name(key), postcard::to_stdvec(&record).ok());
+            cx.write(name(key), postcard::to_vec(&record).ok());
             if !self.uncache(key) && cx.config.cache_bytes.is_some() {
                 self.eviction_order.push_back(key);
             }
@@ -298,7 +298,7 @@ impl KeyStore {
             if record.is_some() && self.cached_bytes <= limit {
                 return;
             }
-            if record.is_some_and(|record| cx.stored(&name(key)) != postcard::to_stdvec(record).ok()) {
+            if record.is_some_and(|record| cx.stored(&name(key)) != postcard::to_vec(record).ok()) {
                 // Move the key to the back of the queue, so that frequent writes to it do not block other evictions.
                 return self.eviction_order.rotate_left(1);
             }

@@ -91,7 +91,7 @@ impl Load {
     }
 
     fn store(&self, cx: &mut Context<'_, Dht>) {
-        cx.write(KEY.to_vec(), postcard::to_stdvec(self).ok());
+        cx.write(KEY.to_vec(), postcard::to_vec(self).ok());
     }
 
     /// Returns the write history of each of this node's keys.

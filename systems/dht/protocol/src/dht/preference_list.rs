@@ -18,7 +18,7 @@ use crate::ring::{Id, Node, Ring, chord};
 const ROUTES_MAX: usize = 4096;
 
 /// The nodes to contact for a key: its replicas, then the fallback nodes.
-pub(super) type Nodes = SmallVec<[Node; 4]>;
+pub(super) type Nodes = SmallVec<Node, 4>;
 
 /// A range and the nodes that replicate its keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

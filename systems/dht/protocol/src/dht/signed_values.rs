@@ -50,7 +50,7 @@ impl Signed {
 }
 
 fn signed_bytes(name: Id, number: u64, value: Option<&Value>) -> Vec<u8> {
-    let value = postcard::to_stdvec(&value).unwrap_or_default();
+    let value = postcard::to_vec(&value).unwrap_or_default();
     [DOMAIN, &name.to_bytes(), &number.to_be_bytes(), &value].concat()
 }
 

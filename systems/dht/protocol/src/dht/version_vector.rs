@@ -43,7 +43,7 @@ pub struct Dot {
 /// The causal context of a key: the highest counter seen from each actor. A reader receives it with the values and
 /// passes it to its next write, which then replaces those values.
 #[derive(Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct VersionVector(#[serde(deserialize_with = "list")] SmallVec<[Dot; 1]>);
+pub struct VersionVector(#[serde(deserialize_with = "list")] SmallVec<Dot, 1>);
 
 impl std::fmt::Debug for Dot {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -58,7 +58,7 @@ impl std::fmt::Debug for VersionVector {
 }
 
 /// Deserializes an untrusted list without preallocating memory for the length that it claims.
-fn list<'de, D, T>(deserializer: D) -> Result<SmallVec<[T; 1]>, D::Error>
+fn list<'de, D, T>(deserializer: D) -> Result<SmallVec<T, 1>, D::Error>
 where
     D: Deserializer<'de>,
     T: Deserialize<'de>,
@@ -98,7 +98,7 @@ impl VersionVector {
     /// Encodes the vector as an opaque token for clients.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     /// Decodes the output of [`VersionVector::to_bytes`]. Returns `None` if the bytes are invalid.
@@ -222,10 +222,10 @@ pub struct Sibling {
 pub struct Versions {
     seen: VersionVector,
     #[serde(deserialize_with = "list")]
-    siblings: SmallVec<[Sibling; 1]>,
+    siblings: SmallVec<Sibling, 1>,
     /// The IDs of the most recent writes that were retried at another replica.
     #[serde(deserialize_with = "list")]
-    again: SmallVec<[CallId; 1]>,
+    again: SmallVec<CallId, 1>,
     /// When the key became a tombstone, on this replica's clock.
     deleted: Option<Instant>,
 }
@@ -282,7 +282,7 @@ impl Versions {
 
     /// Creates a key's state that holds only a signed value, with the sequence number `number` and expiry time `until`.
     pub(super) fn of_signed(number: u64, signed: &Signed, until: Option<Instant>) -> Self {
-        let bytes = postcard::to_stdvec(signed).unwrap_or_default();
+        let bytes = postcard::to_vec(signed).unwrap_or_default();
         Self::with_reserved_actor(Dot { actor: AUTHOR, count: number }, bytes.into(), until)
     }
 
@@ -351,12 +351,12 @@ impl Versions {
 
     /// Merges another replica's versions. Returns whether the siblings or the causal context changed.
     pub fn merge(&mut self, other: &Self, now: Instant) -> bool {
-        let (dots, seen) = (self.dots().collect::<SmallVec<[Dot; 8]>>(), self.seen.clone());
+        let (dots, seen) = (self.dots().collect::<SmallVec<Dot, 8>>(), self.seen.clone());
         // A retried write is obsolete if the other replica remembers its ID but no longer stores its value.
         let is_old = |sibling: &Sibling, there: &Self| {
             there.again.contains(&sibling.call) && there.siblings.iter().all(|other| other.call != sibling.call)
         };
-        let unseen: SmallVec<[Sibling; 1]> =
+        let unseen: SmallVec<Sibling, 1> =
             other.siblings.iter().filter(|theirs| !seen.has(theirs.dot) && !is_old(theirs, self)).cloned().collect();
         self.siblings.retain(|mine| {
             !is_old(mine, other) && (!other.seen.has(mine.dot) || other.dots().any(|dot| dot == mine.dot))

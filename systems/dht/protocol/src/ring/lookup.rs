@@ -23,7 +23,7 @@ pub enum Lookup {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Next {
     /// Query these nodes. If there are none, wait for the outstanding responses.
-    Ask(SmallVec<[Node; 3]>),
+    Ask(SmallVec<Node, 3>),
     /// The lookup succeeded.
     Done {
         /// The key's predecessor, which returned the owners. `None` for Kademlia and for disjoint-path lookups.

@@ -75,7 +75,7 @@ mod tests {
     #[test]
     fn a_node_is_serialized_without_its_identifier() {
         let node = Node::new(PeerId(u64::MAX), 7);
-        let bytes = postcard::to_stdvec(&node).unwrap();
+        let bytes = postcard::to_vec(&node).unwrap();
         assert!(bytes.len() <= 13);
         assert_eq!(postcard::from_bytes::<Node>(&bytes).unwrap(), node);
         assert_ne!(node.id(), Node::new(PeerId(u64::MAX), 8).id());

@@ -46,7 +46,7 @@ pub(super) async fn serve<T: 'static>(
 ) {
     let (answer, answering) = (Rc::new(answer), Rc::new(Semaphore::new(HANDLERS_MAX)));
     let pending = PendingConnections::default();
-    for number in 0.. {
+    for number in 0..u64::MAX {
         let mut stream = tcp::accept(&listener).await;
         let (answer, answering, heard) = (Rc::clone(&answer), Rc::clone(&answering), Rc::clone(&pending));
         let task = spawn_local(async move {

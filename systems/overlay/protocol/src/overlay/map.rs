@@ -76,7 +76,7 @@ impl Map {
         let Some(node) = self.index_of(state.node) else { return };
         let links =
             state.links.iter().filter_map(|&(to, announced)| Some((self.index_of(to)?, metric.heard(announced))));
-        let links: SmallVec<[(usize, f64); 4]> = links.collect();
+        let links: SmallVec<(usize, f64), 4> = links.collect();
         self.graph.set(node, links);
     }
 

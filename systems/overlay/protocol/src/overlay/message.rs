@@ -19,7 +19,7 @@ pub struct LinkState {
     /// The sequence number, which increases with each change, even across restarts.
     pub number: u64,
     /// Each link's target and cost: delay in microseconds, load in thousandths, or bandwidth in kbit/s.
-    pub links: SmallVec<[(PeerId, u32); 4]>,
+    pub links: SmallVec<(PeerId, u32), 4>,
 }
 
 /// A message between two nodes.
@@ -69,7 +69,7 @@ pub enum Message {
         /// The packet ID: the source node and its sequence number.
         of: (PeerId, u64),
         /// The remaining hops, from the next one to the destination.
-        path: SmallVec<[PeerId; 4]>,
+        path: SmallVec<PeerId, 4>,
         /// The payload.
         #[serde(with = "serde_bytes")]
         bytes: Vec<u8>,

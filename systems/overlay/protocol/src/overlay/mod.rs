@@ -295,7 +295,7 @@ impl Overlay {
         // Higher bandwidth is better, so a cheater inflates a link's cost by understating its bandwidth.
         let times = if metric == Metric::Bandwidth { 1.0 / times } else { times };
         let cost = |&to: &PeerId| Some((to, metric.said(self.cost(cx, to)? * times)));
-        let links: smallvec::SmallVec<[(PeerId, u32); 4]> = self.links.iter().filter_map(cost).collect();
+        let links: smallvec::SmallVec<(PeerId, u32), 4> = self.links.iter().filter_map(cost).collect();
         let threshold = if self.is_warming_up(cx) { ANNOUNCE_THRESHOLDS[0] } else { ANNOUNCE_THRESHOLDS[1] };
         let is_same = |(old, new): (&(PeerId, u32), &(PeerId, u32))| {
             old.0 == new.0 && f64::from(old.1.abs_diff(new.1)) <= threshold * f64::from(old.1)

@@ -26,7 +26,7 @@ const SEEN_MAX: usize = 4_096;
 const HOPS_MAX: usize = 64;
 
 /// A packet's route: the intermediate nodes, followed by the destination.
-type Path = SmallVec<[PeerId; 4]>;
+type Path = SmallVec<PeerId, 4>;
 
 /// Returns a path's intermediate nodes, or the destination if the path is a direct link.
 fn intermediates(route: &[PeerId]) -> &[PeerId] {

@@ -79,6 +79,6 @@ impl Frame {
 
     pub(super) fn to_bytes(&self) -> Vec<u8> {
         // Encoding plain fields into a vector cannot fail.
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 }

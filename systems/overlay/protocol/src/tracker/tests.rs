@@ -212,7 +212,7 @@ fn the_tracker_limits_nodes_and_checks_the_source_of_a_deregistration() {
     assert_eq!(tracker.members().len(), 2, "the report comes from another host");
     tracker.hear("RMV@10.0.0.1:7000@10.0.0.1:7000", "10.0.0.1", at(1));
     assert_eq!((tracker.members().len(), tracker.gone().len()), (1, 1));
-    let saved = postcard::to_stdvec(&tracker).unwrap();
+    let saved = postcard::to_vec(&tracker).unwrap();
     let resumed = postcard::from_bytes::<Tracker>(&saved).unwrap().resumed(at(9_000));
     assert_eq!(resumed.members()[&node(2)].silent(at(9_001)), Duration::from_secs(1));
 }

@@ -25,7 +25,7 @@ const IO_TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
     let open: Arc<Mutex<BTreeMap<u64, AbortHandle>>> = Arc::default();
     let all = || open.lock().unwrap_or_else(PoisonError::into_inner);
-    for number in 0.. {
+    for number in 0..u64::MAX {
         let stream = tcp::accept(&listener).await;
         let (shared, others) = (Arc::clone(&shared), Arc::clone(&open));
         let (begin, begun) = tokio::sync::oneshot::channel();

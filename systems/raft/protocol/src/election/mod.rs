@@ -348,7 +348,7 @@ impl Election {
         if self.vote != vote {
             self.vote = vote;
             // Encoding IDs and integers cannot fail.
-            let bytes = postcard::to_stdvec(&vote).unwrap_or_default();
+            let bytes = postcard::to_vec(&vote).unwrap_or_default();
             cx.persist(KEY, &bytes);
             self.show(cx);
         }

@@ -59,7 +59,7 @@ impl<A: Application> FrontEnd<A> {
 
     /// Admits a call, and returns its session's index and the operation's encoded size.
     fn admit(&mut self, cx: &mut Context<'_, Store<A>>, client_call: &ClientCall<A>) -> Result<(u32, usize), Failure> {
-        let bytes = postcard::experimental::serialized_size(&client_call.op).unwrap_or(usize::MAX);
+        let bytes = postcard::serialized_size(&client_call.op).unwrap_or(usize::MAX);
         if bytes > MAX_OPERATION_BYTES {
             return Err(Failure::Large);
         }

@@ -107,7 +107,7 @@ impl<A: Application> CallHistory<A> {
 
     fn write(&self, cx: &mut Context<'_, Store<A>>, index: u32) {
         // Encoding cannot fail: an entry holds only numbers and an operation that is also sent in messages.
-        let bytes = postcard::to_stdvec(&self.entries[index as usize]).unwrap_or_default();
+        let bytes = postcard::to_vec(&self.entries[index as usize]).unwrap_or_default();
         cx.persist(&[PREFIX, &index.to_be_bytes()].concat(), &bytes);
     }
 }

@@ -286,7 +286,7 @@ impl<A: Application> FrontEnd<A> {
     fn write_client(&self, cx: &mut Context<'_, Store<A>>, number: u32) {
         let client = self.clients.as_ref().and_then(|clients| clients.all.get(&number));
         // Encoding numbers and lists of known length cannot fail.
-        let bytes = client.and_then(|client| postcard::to_stdvec(client).ok()).unwrap_or_default();
+        let bytes = client.and_then(|client| postcard::to_vec(client).ok()).unwrap_or_default();
         cx.persist(&[PREFIX, &number.to_be_bytes()].concat(), &bytes);
     }
 

@@ -11,7 +11,7 @@ use crate::{HlcTimestamp, Slot, Timestamp};
 /// is not yet covered, and is rechecked only when that entry is covered.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Waiting {
-    lacking: BTreeMap<(Slot, u64), SmallVec<[Waiter; 2]>>,
+    lacking: BTreeMap<(Slot, u64), SmallVec<Waiter, 2>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -41,7 +41,7 @@ impl Waiting {
     }
 
     /// Removes and returns the waiters that need at most the first `number` updates of stream `slot`.
-    pub(super) fn take_ready(&mut self, slot: Slot, number: u64) -> SmallVec<[Waiter; 2]> {
+    pub(super) fn take_ready(&mut self, slot: Slot, number: u64) -> SmallVec<Waiter, 2> {
         let mut woken = SmallVec::new();
         while let Some((&key, _)) = self.lacking.range((slot, 0)..=(slot, number)).next() {
             woken.extend(self.lacking.remove(&key).unwrap_or_default());
@@ -50,7 +50,7 @@ impl Waiting {
     }
 
     /// Returns each awaited stream with the highest update number awaited in it.
-    pub(super) fn lacks(&self) -> SmallVec<[(Slot, u64); 4]> {
+    pub(super) fn lacks(&self) -> SmallVec<(Slot, u64), 4> {
         let mut lacks = SmallVec::new();
         let mut last = self.lacking.last_key_value();
         while let Some((&(slot, number), _)) = last {

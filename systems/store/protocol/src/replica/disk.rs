@@ -124,7 +124,7 @@ pub(super) struct Image<A: Application> {
 
 /// Encodes a value with postcard. Panics if it contains a sequence or map of unknown length.
 pub(super) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    match postcard::to_stdvec(value) {
+    match postcard::to_vec(value) {
         Ok(bytes) => bytes,
         // Postcard fails only on types of unknown length: a programming error that any test would reveal.
         Err(error) => unreachable!("a value of unknown length: {error}"),

@@ -185,7 +185,7 @@ impl<A: Application> Replica<A> {
         let retired = self.executed_retirements();
         let is_retired_here = |slot: Slot| self.members.ended.get(slot).is_some_and(|ended| ended.nth <= retired);
         let held = self.log.held().parts().map(|(slot, _)| slot);
-        for slot in held.filter(|&slot| is_retired_here(slot)).collect::<SmallVec<[Slot; 4]>>() {
+        for slot in held.filter(|&slot| is_retired_here(slot)).collect::<SmallVec<Slot, 4>>() {
             if self.log.drop_stream(slot) {
                 self.value_timestamp.set(slot, 0);
                 self.stable.set(slot, 0);

@@ -127,7 +127,7 @@ impl<A: Application> Replica<A> {
         let lacks = self.waiting.lacks().into_iter().chain(to_resume);
         // Retirements arrive through the consensus log, not by gossip.
         let short = lacks.filter(|&(slot, count)| slot != Slot::RETIRED && held.get(slot) < count);
-        let owners: SmallVec<[Slot; 4]> = short.map(|(slot, _)| slot).collect();
+        let owners: SmallVec<Slot, 4> = short.map(|(slot, _)| slot).collect();
         for slot in owners {
             let others = self.members.others();
             let owner_is_member = others.contains(&slot.replica);

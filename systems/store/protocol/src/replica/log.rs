@@ -224,7 +224,7 @@ impl<A: Application> Log<A> {
 /// The iterator that [`Log::between`] returns.
 pub(super) struct Between<'a, A: Application> {
     /// The records of each stream that have not been yielded yet.
-    heads: SmallVec<[Peekable<Iter<'a, Entry<A>>>; 4]>,
+    heads: SmallVec<Peekable<Iter<'a, Entry<A>>>, 4>,
 }
 
 impl<'a, A: Application> Iterator for Between<'a, A> {

@@ -105,7 +105,7 @@ impl<A: Application> Outbox<A> {
         result: Result<Option<A::Answer>, Refusal>,
     ) -> bool {
         let draft = self.pending.entry(front).or_default();
-        let answer_bytes = |answer: &A::Answer| postcard::experimental::serialized_size(answer).unwrap_or(usize::MAX);
+        let answer_bytes = |answer: &A::Answer| postcard::serialized_size(answer).unwrap_or(usize::MAX);
         let bytes = result.as_ref().ok().and_then(Option::as_ref).map_or(0, answer_bytes);
         let result = match result {
             Ok(_) if bytes > MAX_ANSWER_BYTES && update => Ok(None),

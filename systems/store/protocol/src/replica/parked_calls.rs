@@ -22,7 +22,7 @@ pub(super) struct Parked<A: Application> {
     calls: usize,
     /// Deferred replies, keyed by the stream and update number of the log record that they wait for.
     #[serde(rename = "owed")]
-    deferred: BTreeMap<(Slot, u64), SmallVec<[DeferredAnswer; 1]>>,
+    deferred: BTreeMap<(Slot, u64), SmallVec<DeferredAnswer, 1>>,
 }
 
 /// A session's queued calls, blocked behind a query whose dependencies have not been executed yet.
@@ -116,7 +116,7 @@ impl<A: Application> Parked<A> {
         &mut self,
         at: (Slot, u64),
         which: impl Fn(&DeferredAnswer) -> bool,
-    ) -> SmallVec<[DeferredAnswer; 1]> {
+    ) -> SmallVec<DeferredAnswer, 1> {
         if self.deferred.is_empty() {
             return SmallVec::new();
         }

@@ -9,7 +9,7 @@ const MAX_RANGES: usize = 1024;
 /// A set of numbers, stored as sorted disjoint ranges.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub(super) struct RangeSet(SmallVec<[(u64, u64); 1]>);
+pub(super) struct RangeSet(SmallVec<(u64, u64), 1>);
 
 impl RangeSet {
     #[inline]

@@ -29,7 +29,7 @@ pub(super) struct Members {
 pub(super) struct Row {
     /// The member's current incarnation, or `None` before its first message.
     incarnation: Option<u32>,
-    past: SmallVec<[u32; 2]>,
+    past: SmallVec<u32, 2>,
     /// The replica timestamp that the member last reported.
     pub(super) holds: Timestamp,
     /// The value timestamp that the member last reported.
@@ -82,7 +82,7 @@ impl Members {
         self.replicas = replicas;
     }
 
-    pub(super) fn others(&self) -> SmallVec<[PeerId; 8]> {
+    pub(super) fn others(&self) -> SmallVec<PeerId, 8> {
         self.rows.keys().copied().collect()
     }
 
@@ -99,7 +99,7 @@ impl Members {
     /// Returns how many updates of a stream are held by at least `quorum` members. `own` is the local count.
     pub(super) fn held_by(&self, quorum: usize, slot: Slot, own: u64) -> u64 {
         let ended = self.ended.get(slot);
-        let mut held: SmallVec<[u64; 8]> = self.rows.values().map(|row| row.held_of(slot, ended)).collect();
+        let mut held: SmallVec<u64, 8> = self.rows.values().map(|row| row.held_of(slot, ended)).collect();
         held.push(own);
         held.sort_unstable_by(|one, other| other.cmp(one));
         quorum.checked_sub(1).and_then(|index| held.get(index)).copied().unwrap_or(0)

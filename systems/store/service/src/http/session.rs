@@ -74,12 +74,12 @@ pub(super) fn describe(document: &mut OpenApi) {
     }
     for (_, operation) in openapi::operations(document) {
         let parameters = operation.parameters.get_or_insert_default();
-        parameters.push(sent.clone());
-        parameters.extend(CallParameters::into_params(|| None));
+        parameters.push(sent.clone().into());
+        parameters.extend(CallParameters::into_params(|| None).into_iter().map(RefOr::T));
         let responses = &mut operation.responses.responses;
         responses.extend(CallFailed::responses());
         if let Some(RefOr::T(success)) = responses.get_mut("200") {
-            success.headers.insert(NAME.into(), returned.clone());
+            success.headers.insert(NAME.into(), RefOr::T(returned.clone()));
         }
     }
 }

@@ -24,7 +24,7 @@ pub(crate) struct ProtocolError(String);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Found<'a> {
     /// The command name and arguments. Empty for a blank line.
-    pub words: SmallVec<[&'a [u8]; 4]>,
+    pub words: SmallVec<&'a [u8], 4>,
     /// The command's encoded length in bytes.
     pub length: usize,
 }
@@ -145,11 +145,11 @@ fn line(bytes: &[u8], scanned: &mut Scanned) -> Result<Extent, ProtocolError> {
     }
 }
 
-fn words(command: &[u8]) -> Result<SmallVec<[&[u8]; 4]>, ProtocolError> {
+fn words(command: &[u8]) -> Result<SmallVec<&[u8], 4>, ProtocolError> {
     if command[0] != b'*' {
         return Ok(command.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).collect());
     }
-    match redust_resp::from_bytes::<Option<SmallVec<_>>>(command) {
+    match redust_resp::from_bytes::<Option<SmallVec<_, _>>>(command) {
         Ok((words, _)) => Ok(words.unwrap_or_default()),
         Err(error) => Err(ProtocolError(error.data.to_string())),
     }

@@ -79,7 +79,7 @@ impl Application for Cells {
 
     fn part(&self, key: &[u8]) -> Option<Vec<u8>> {
         let key = u32::from_be_bytes(key.try_into().ok()?);
-        self.0.get(&key).map(|cell| postcard::to_stdvec(cell).unwrap())
+        self.0.get(&key).map(|cell| postcard::to_vec(cell).unwrap())
     }
 
     fn next_part(&self, after: Option<&[u8]>) -> Option<Vec<u8>> {

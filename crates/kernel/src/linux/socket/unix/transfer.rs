@@ -65,7 +65,7 @@ fn attachments(cx: &Context<'_>, control: &[Control]) -> Result<(Vec<FileId>, Pe
     for Control { key: (_, kind), data } in control.iter().filter(|control| control.key.0 == SOL_SOCKET) {
         match *kind {
             SCM_RIGHTS => {
-                for fd in data.chunks_exact(size_of::<Fd>()) {
+                for fd in data.as_chunks::<{ size_of::<Fd>() }>().0 {
                     files.push(cx.any_file(abi::parse(fd)?)?.id);
                 }
             }

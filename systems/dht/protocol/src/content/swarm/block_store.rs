@@ -37,12 +37,12 @@ pub(super) fn is_complete(cx: &Context<'_, Swarm>, root: Id) -> bool {
 /// Marks `root` as complete. Its blocks must already have been written.
 pub(super) fn mark_complete(cx: &mut Context<'_, Swarm>, root: Id, kind: Kind, length: u64) {
     // `ok()` hides no error here: Postcard serialization fails only for types of unknown length.
-    cx.write(key(b'c', root), postcard::to_stdvec(&(kind, length)).ok());
+    cx.write(key(b'c', root), postcard::to_vec(&(kind, length)).ok());
 }
 
 /// Records a pending download with its source peers; `None` removes the record.
 pub(super) fn set_wanted(cx: &mut Context<'_, Swarm>, root: Id, holders: Option<&[PeerId]>) {
-    cx.write(key(b'w', root), holders.and_then(|holders| postcard::to_stdvec(holders).ok()));
+    cx.write(key(b'w', root), holders.and_then(|holders| postcard::to_vec(holders).ok()));
 }
 
 /// Returns the records of all stored roots.

@@ -63,7 +63,7 @@ impl Dht {
         // forces it to return its range and preference list, which then fill the route cache.
         let owner = call.next().next().filter(|&owner| call.asked == 0 && owner != cx.me);
         let mut view = owner.map(|_| if call.is_fresh { 0 } else { view(&call.nodes, cx.config.copies) });
-        let next: SmallVec<[PeerId; 4]> = call.next().take(missing).collect();
+        let next: SmallVec<PeerId, 4> = call.next().take(missing).collect();
         call.asked += next.len();
         for peer in next {
             self.send_or_handle(cx, peer, Message::Read { ticket, key, view: view.take() });
@@ -81,7 +81,7 @@ impl Dht {
                 let copy = ReplicaState { versions: versions.clone(), now: cx.now };
                 // Send to all replicas at first, and later to one fallback node per missing acknowledgement.
                 let count = if call.asked == 0 { cx.config.copies } else { missing };
-                let to: SmallVec<[PeerId; 4]> = call.next().take(count).collect();
+                let to: SmallVec<PeerId, 4> = call.next().take(count).collect();
                 call.asked += to.len();
                 for peer in to {
                     self.send_or_handle(cx, peer, Message::Keep { call: (cx.me, ticket), key, copy: copy.clone() });
@@ -150,7 +150,7 @@ impl Dht {
         let (key, is_owner) = (call.key, call.nodes.first().is_some_and(|owner| owner.peer() == from));
         match route {
             Route::Changed(list) if is_owner && list.range.has(key) => {
-                let nodes = Nodes::from_slice(&list.nodes);
+                let nodes = Nodes::from(&list.nodes[..]);
                 self.routes.learn(list);
                 if view(&nodes, cx.config.copies) != view(&call.nodes, cx.config.copies) {
                     return self.located(cx, ticket, nodes, true);
@@ -231,7 +231,7 @@ impl Dht {
             .iter()
             .zip(&call.fingerprints)
             .filter(|(peer, theirs)| **theirs != right && is_replica(**peer));
-        let stale: SmallVec<[PeerId; 4]> = stale.map(|(peer, _)| *peer).collect();
+        let stale: SmallVec<PeerId, 4> = stale.map(|(peer, _)| *peer).collect();
         if !stale.is_empty() {
             // Read repair: send the merged versions to the stale replicas.
             let (key, copy) = (call.key, ReplicaState { versions: call.found.clone(), now: cx.now });

@@ -84,7 +84,7 @@ impl DisjointPathLookup {
     }
 
     /// Advances a path, and skips the nodes that another path has already queried.
-    fn advance_path(&mut self, path: usize, mut next: Next, ask: &mut SmallVec<[Node; 3]>) {
+    fn advance_path(&mut self, path: usize, mut next: Next, ask: &mut SmallVec<Node, 3>) {
         loop {
             match next {
                 Next::Ask(nodes) => {
@@ -104,7 +104,7 @@ impl DisjointPathLookup {
     }
 
     /// Returns the next step of the overall lookup, which finishes only when all of its paths have finished.
-    fn all(&mut self, ask: SmallVec<[Node; 3]>) -> Next {
+    fn all(&mut self, ask: SmallVec<Node, 3>) -> Next {
         if !ask.is_empty() || self.asked.values().any(|(_, is_open)| *is_open) {
             return Next::Ask(ask);
         }
@@ -116,7 +116,6 @@ impl DisjointPathLookup {
 #[cfg(test)]
 mod tests {
     use rumormill_core::PeerId;
-    use smallvec::smallvec;
 
     use super::*;
 
@@ -132,7 +131,7 @@ mod tests {
         assert_eq!(first[..], [nodes[20], nodes[21]]);
         // A malicious node names a colluder as the owner.
         assert_eq!(lookup.hear(nodes[20], 0, Step::Owners(vec![nodes[5], nodes[9]])), Next::Ask(SmallVec::new()));
-        assert_eq!(lookup.hear(nodes[21], 0, Step::Nearer(vec![before, nodes[20]])), Next::Ask(smallvec![before]));
+        assert_eq!(lookup.hear(nodes[21], 0, Step::Nearer(vec![before, nodes[20]])), Next::Ask([before].into()));
         assert_eq!(
             lookup.hear(nodes[21], 0, Step::Owners(vec![nodes[1]])),
             Next::Ask(SmallVec::new()),
@@ -155,7 +154,7 @@ mod tests {
             [1, 2].iter().all(|&number| reach < node(number).id().distance(key))
         });
         let nearer = nearer.unwrap();
-        assert_eq!(lookup.hear(node(1), 0, step(nearer)), Next::Ask(smallvec![nearer]));
+        assert_eq!(lookup.hear(node(1), 0, step(nearer)), Next::Ask([nearer].into()));
         assert_eq!(lookup.hear(node(2), 0, step(nearer)), Next::Ask(SmallVec::new()));
         assert_eq!(lookup.give_up(nearer), Next::Failed);
     }

@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
-use smallvec::smallvec;
 
 use crate::ring::lookup::Next;
 use crate::ring::{Id, Node, Step};
@@ -74,7 +73,7 @@ impl IterativeLookup {
         match self.candidates.pop_first() {
             Some((_, node)) if self.asked.len() < ASKED_MAX => {
                 self.asked.insert(node);
-                Next::Ask(smallvec![node])
+                Next::Ask([node].into())
             }
             _ => Next::Failed,
         }
@@ -135,7 +134,7 @@ mod tests {
     }
 
     fn ask(node: Node) -> Next {
-        Next::Ask(smallvec![node])
+        Next::Ask([node].into())
     }
 
     #[test]

@@ -23,7 +23,7 @@ pub const SUCCESSORS_MAX: usize = 64;
 pub struct Neighbors {
     me: Node,
     /// Up to `wanted` successors, nearest first. Empty if the node is alone.
-    successors: SmallVec<[Node; 8]>,
+    successors: SmallVec<Node, 8>,
     wanted: usize,
     predecessor: Option<Node>,
 }
@@ -105,17 +105,17 @@ impl Neighbors {
 
     /// Like `hear`, but keeps the successors that `list` omits, since an eclipse attacker may be hiding them. Returns
     /// the omitted nodes; the caller must [forget](Self::forget) each one that does not respond.
-    pub fn hear_and_doubt(&mut self, successor: Node, list: &[Node]) -> SmallVec<[Node; 8]> {
+    pub fn hear_and_doubt(&mut self, successor: Node, list: &[Node]) -> SmallVec<Node, 8> {
         let known = self.successors.clone();
         self.hear(successor, list);
         if self.first() != Some(successor) {
             return SmallVec::new();
         }
         let is_after = |node: &Node| node.id().is_between(successor.id(), self.me.id());
-        let mut missing: SmallVec<[Node; 8]> =
+        let mut missing: SmallVec<Node, 8> =
             known.into_iter().filter(|node| is_after(node) && !list.contains(node)).collect();
         if !missing.is_empty() {
-            let mut all: SmallVec<[Node; 16]> = self.successors.iter().chain(&missing).copied().collect();
+            let mut all: SmallVec<Node, 16> = self.successors.iter().chain(&missing).copied().collect();
             all.sort_unstable_by_key(|node| self.me.id().distance(node.id()));
             self.set(all);
             missing.retain(|node| self.successors.contains(node));

@@ -52,7 +52,7 @@ impl Checkpoint {
             return Ok(());
         }
         self.written.extend(self.done.iter().map(|node| node.hash));
-        let list = postcard::to_stdvec(&self.done).map_err(anyhow::Error::from)?;
+        let list = postcard::to_vec(&self.done).map_err(anyhow::Error::from)?;
         let list = Source::of_bytes(list).map_err(anyhow::Error::from)?;
         let references = Source::of_listings(Tree::over(self.done.clone()));
         for source in [&list, &references] {

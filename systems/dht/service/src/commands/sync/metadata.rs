@@ -129,7 +129,7 @@ impl Metadata {
 
     pub fn save(&self, state: &State) -> io::Result<()> {
         let stored = Stored { name: self.name.clone(), identity: self.identity, state };
-        let body = postcard::to_stdvec(&stored).map_err(io::Error::other)?;
+        let body = postcard::to_vec(&stored).map_err(io::Error::other)?;
         let bytes = [HEADER, &Id::of(&body).to_bytes(), &body].concat();
         rumormill_fs::replace(&self.directory.join("state"), &bytes)
     }

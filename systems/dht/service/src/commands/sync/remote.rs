@@ -160,7 +160,7 @@ impl Remote {
         if own.is_some_and(|own| own.index == index) {
             return Ok(());
         }
-        let encoded = postcard::to_extend(&index, HEADER.to_vec()).map_err(anyhow::Error::from)?;
+        let encoded = postcard::serialize_with_flavor(&index, HEADER.to_vec()).map_err(anyhow::Error::from)?;
         let (encoded, contents) = (Source::of_bytes(encoded).map_err(anyhow::Error::from)?, references(&index));
         let indexes = own.map(|own| &own.index).into_iter().chain([&index]);
         let mut stored: BTreeSet<Id> =

@@ -126,7 +126,7 @@ async fn peers(node: &Node) -> Result<Vec<PeerId>, RingError> {
 
 /// Asks all peers to perform one step of a garbage collection, and merges their responses.
 async fn call_all(node: &Node, peers: &[PeerId], id: u64, step: Step) -> Result<Response, RingError> {
-    let request = postcard::to_stdvec(&(id, step)).unwrap_or_default();
+    let request = postcard::to_vec(&(id, step)).unwrap_or_default();
     let mut all = Response::default();
     for response in join_all(peers.iter().map(|&peer| call(node, peer, &request))).await {
         let response = response.map_err(RingError::Collection)?;
@@ -161,7 +161,7 @@ pub(super) async fn respond(node: &Node, garbage: &Garbage, request: &[u8]) -> V
         RingError::Collection(why) => why,
         other => other.to_string(),
     });
-    postcard::to_stdvec(&response).unwrap_or_default()
+    postcard::to_vec(&response).unwrap_or_default()
 }
 
 async fn perform(node: &Node, garbage: &Garbage, id: u64, step: Step) -> Result<Response, RingError> {

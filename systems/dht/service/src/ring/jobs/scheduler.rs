@@ -83,7 +83,7 @@ impl Scheduler {
     }
 
     async fn complete(&self, key: Id, task: &Task) -> Result<Progress, String> {
-        let request = postcard::to_extend(task, PREFIX.to_vec()).map_err(|error| error.to_string())?;
+        let request = postcard::serialize_with_flavor(task, PREFIX.to_vec()).map_err(|error| error.to_string())?;
         let mut why = "no node has responded".to_string();
         let result = timeout(TASK_TIMEOUT, self.race(key, &request, &mut why)).await;
         result.unwrap_or_else(|_| {

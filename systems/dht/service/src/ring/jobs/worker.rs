@@ -38,7 +38,7 @@ impl Worker {
                 self.run(node, task).await.unwrap_or_else(|error| Response::Unavailable(error.to_string()))
             }
         };
-        postcard::to_stdvec(&response).unwrap_or_default()
+        postcard::to_vec(&response).unwrap_or_default()
     }
 
     async fn run(&self, node: &Node, Task { module, split, fuel, piece }: Task) -> Result<Response, RingError> {

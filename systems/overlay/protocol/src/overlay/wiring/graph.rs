@@ -58,7 +58,7 @@ impl Metric {
 
 /// A weighted directed graph whose nodes are numbered from 0.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Graph(Vec<SmallVec<[(usize, f64); 4]>>);
+pub struct Graph(Vec<SmallVec<(usize, f64), 4>>);
 
 impl Graph {
     /// Creates a graph without links.

@@ -45,7 +45,7 @@ pub(super) struct Expiry {
     /// writes that expired at that deadline.
     expired: Option<(u64, Box<Entry>)>,
     /// The time intervals during which the key existed. Intervals that ended in a removal, not an expiry, are omitted.
-    lifetimes: SmallVec<[Range<u64>; 1]>,
+    lifetimes: SmallVec<Range<u64>, 1>,
 }
 
 /// The result of replaying a key's writes.
@@ -55,7 +55,7 @@ pub(super) struct Replayed {
     pub(super) expired: Option<u64>,
     /// The deadline in effect after the last replayed write.
     pub(super) deadline: Option<u64>,
-    lifetimes: SmallVec<[Range<u64>; 1]>,
+    lifetimes: SmallVec<Range<u64>, 1>,
 }
 
 impl Expiry {

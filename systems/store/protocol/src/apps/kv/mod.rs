@@ -209,7 +209,7 @@ impl Application for KeyValue {
 
     fn digest_at(&self, now: u64) -> u64 {
         self.seen(now).fold(0, |digest, (key, value, deadline)| {
-            let mut bytes = postcard::to_stdvec(&(key, value)).unwrap_or_default();
+            let mut bytes = postcard::to_vec(&(key, value)).unwrap_or_default();
             bytes.extend(deadline.iter().flat_map(|deadline| deadline.to_le_bytes()));
             rumormill_core::rng::mix(digest ^ crate::application::fingerprint(&bytes))
         })

@@ -87,7 +87,7 @@ pub enum Update {
 /// Keys or fields with their values. A single pair needs no allocation.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Pairs(SmallVec<[(Bytes, Bytes); 1]>);
+pub struct Pairs(SmallVec<(Bytes, Bytes), 1>);
 
 /// Adds a fast path for a single pair, which is the common case and is slow with the derived implementation.
 impl Clone for Pairs {
@@ -109,7 +109,7 @@ impl Deref for Pairs {
 
 impl From<[(Bytes, Bytes); 1]> for Pairs {
     fn from(pair: [(Bytes, Bytes); 1]) -> Self {
-        Self(SmallVec::from_buf(pair))
+        Self(SmallVec::from(pair))
     }
 }
 

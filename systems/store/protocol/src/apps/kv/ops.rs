@@ -14,7 +14,7 @@ use crate::HlcTimestamp;
 const MAX_LIST_LEN: usize = 64;
 
 /// A sorted list of writes.
-type List<A> = SmallVec<[(HlcTimestamp, A); 1]>;
+type List<A> = SmallVec<(HlcTimestamp, A), 1>;
 
 /// An ordered map from HLC timestamps to writes.
 #[derive(Clone, Debug)]

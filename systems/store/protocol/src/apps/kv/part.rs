@@ -143,7 +143,7 @@ impl KeyState {
     pub(super) fn part(&self, register: Option<&Register>, bucket: Option<u64>) -> Option<Vec<u8>> {
         match register {
             Some(register) => self.entry.part(register, bucket),
-            None => postcard::to_stdvec(&Some(self.deadline_writes(bucket?)).filter(|it| !it.is_empty())?).ok(),
+            None => postcard::to_vec(&Some(self.deadline_writes(bucket?)).filter(|it| !it.is_empty())?).ok(),
         }
     }
 
@@ -212,9 +212,9 @@ impl Entry {
                 if head.last_reset.is_none() && head.text.is_none() {
                     return None;
                 }
-                postcard::to_stdvec(&head)
+                postcard::to_vec(&head)
             }
-            (None, _) => postcard::to_stdvec(cell.base()?),
+            (None, _) => postcard::to_vec(cell.base()?),
             (Some(bucket), _) => {
                 let tail = cell.tail.as_ref()?;
                 let (from, to) = span(bucket);
@@ -224,7 +224,7 @@ impl Entry {
                 if writes.is_empty() {
                     return None;
                 }
-                postcard::to_stdvec(&writes)
+                postcard::to_vec(&writes)
             }
         };
         // Encoding these types cannot fail.

@@ -37,7 +37,7 @@ impl Budget {
     fn read(&mut self, answer: impl FnOnce() -> Answer) -> Answer {
         let Some(left) = self.0 else { return Answer::Error(Error::TooLarge) };
         let answer = answer();
-        self.0 = left.checked_sub(postcard::experimental::serialized_size(&answer).unwrap_or(usize::MAX));
+        self.0 = left.checked_sub(postcard::serialized_size(&answer).unwrap_or(usize::MAX));
         if self.0.is_some() { answer } else { Answer::Error(Error::TooLarge) }
     }
 }

@@ -189,13 +189,13 @@ impl Application for Ratings {
     /// Hashes only the visible state, so that the digest does not depend on compaction.
     fn digest(&self) -> u64 {
         let hash = |digest: u64, bytes: Result<Vec<u8>, _>| {
-            let bytes: Result<Vec<u8>, postcard::Error> = bytes;
+            let bytes: Result<Vec<u8>, rumormill_core::wire::EncodeError> = bytes;
             rumormill_core::rng::mix(digest ^ crate::application::fingerprint(&bytes.unwrap_or_default()))
         };
         let movies = self.movies.values();
-        let digest = movies.fold(0, |digest, known| hash(digest, postcard::to_stdvec(&known.row.movie)));
+        let digest = movies.fold(0, |digest, known| hash(digest, postcard::to_vec(&known.row.movie)));
         let seen = self.ratings.iter().map(|(&(movie, user), rating)| (movie, user, rating.seen(self.since(movie))));
-        seen.filter(|(.., score)| score.is_some()).fold(digest, |digest, row| hash(digest, postcard::to_stdvec(&row)))
+        seen.filter(|(.., score)| score.is_some()).fold(digest, |digest, row| hash(digest, postcard::to_vec(&row)))
     }
 }
 

@@ -33,8 +33,8 @@ impl Ratings {
     pub(super) fn encoded_part(&self, key: &[u8]) -> Option<Vec<u8>> {
         // Encoding these types cannot fail.
         match parse(key)? {
-            Key::Movie(id) => postcard::to_stdvec(&self.movies.get(&id)?.row).ok(),
-            Key::Rating(movie, user) => postcard::to_stdvec(self.ratings.get(&(movie, user))?).ok(),
+            Key::Movie(id) => postcard::to_vec(&self.movies.get(&id)?.row).ok(),
+            Key::Rating(movie, user) => postcard::to_vec(self.ratings.get(&(movie, user))?).ok(),
         }
     }
 

@@ -101,7 +101,7 @@ mod tests {
         let (movies, rows) = ((1..=2_000).map(movie).collect::<Vec<_>>(), (1..=9_000).map(row).collect::<Vec<_>>());
         let (mut all_movies, mut all_rows, mut chunks) = (Vec::new(), Vec::new(), 0);
         for update in imports(movies.clone(), rows.clone()) {
-            assert!(postcard::to_stdvec(&update).unwrap().len() <= MAX_IMPORT_BYTES);
+            assert!(postcard::to_vec(&update).unwrap().len() <= MAX_IMPORT_BYTES);
             let Update::Import { movies, ratings } = update else { panic!("no import") };
             assert!(ratings.is_empty() || all_movies.len() + movies.len() == 2_000, "movies come first");
             all_movies.extend(movies);

@@ -321,5 +321,5 @@ fn scores_are_parsed_and_formatted() {
     for text in ["", "x", "-1", "5.01", "NaN", "inf", "1,5"] {
         assert_eq!(text.parse::<Score>(), Err(ScoreError), "{text}");
     }
-    assert!(postcard::from_bytes::<Score>(&postcard::to_stdvec(&501_u16).unwrap()).is_err());
+    assert!(postcard::from_bytes::<Score>(&postcard::to_vec(&501_u16).unwrap()).is_err());
 }

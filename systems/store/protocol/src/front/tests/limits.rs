@@ -71,7 +71,7 @@ fn closed_sessions_leak_no_state() {
     }
     let Store::FrontEnd(front) = &harness.peer.state else { panic!("a front end") };
     assert_eq!((front.sessions.len(), front.waiting, front.deadlines.len()), (0, 0, 0));
-    let size = postcard::to_stdvec(&**front).unwrap().len();
+    let size = postcard::to_vec(&**front).unwrap().len();
     assert!(size < 20_000, "{size} bytes are left");
 }
 

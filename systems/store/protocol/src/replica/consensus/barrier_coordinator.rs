@@ -212,7 +212,7 @@ impl<A: Application> Replica<A> {
             Op::Update(update) => {
                 let (prev, update) = (prev.clone(), update.clone());
                 let ordered = Ordered { call: call.id, prev, time: call.time, update };
-                let bytes = postcard::experimental::serialized_size(&ordered).unwrap_or(MAX_BYTES);
+                let bytes = postcard::serialized_size(&ordered).unwrap_or(MAX_BYTES);
                 let is_full = !work.updates.is_empty() && work.bytes + bytes > MAX_BYTES;
                 if is_full || work.updates.len() >= MAX_CALLS {
                     return Err(Refusal::Overloaded);

@@ -112,7 +112,7 @@ impl<A: Application> Replica<A> {
         cx: &mut Context<'_, Store<A>>,
         at: (Slot, u64),
         ts: &Timestamp,
-        deferred: SmallVec<[DeferredAnswer; 1]>,
+        deferred: SmallVec<DeferredAnswer, 1>,
     ) {
         for deferred in deferred {
             let is_executed = self.log.get(at.0, at.1).is_none_or(|entry| entry.executed);

@@ -56,7 +56,7 @@ pub(super) struct ConsensusGroup<A: Application> {
     pub(super) cursor: AppliedState,
     /// Deferred replies to the calls that this replica, as the primary, is still ordering.
     #[serde(rename = "owed")]
-    deferred: BTreeMap<CallId, SmallVec<[DeferredAnswer; 1]>>,
+    deferred: BTreeMap<CallId, SmallVec<DeferredAnswer, 1>>,
     /// The time of the last message from each member.
     #[serde(rename = "heard")]
     last_heard: BTreeMap<PeerId, Instant>,

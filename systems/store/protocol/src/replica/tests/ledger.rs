@@ -105,7 +105,7 @@ impl Application for Ledger {
 
     fn part(&self, key: &[u8]) -> Option<Vec<u8>> {
         let page = self.pages.get(key.first()?)?;
-        Some(postcard::to_stdvec(page).unwrap())
+        Some(postcard::to_vec(page).unwrap())
     }
 
     fn next_part(&self, after: Option<&[u8]>) -> Option<Vec<u8>> {

@@ -157,7 +157,7 @@ fn updates_with_the_same_label_share_a_reply_label() {
 fn an_oversized_query_result_becomes_a_refusal() {
     let mut replica = replica(1, Ack::Fsync);
     let entries = |count| Ok(Some(Answer::Entries(vec![HlcTimestamp { time: 0, call: id(1, 0) }; count])));
-    let size = |count| postcard::to_stdvec(&entries(count).unwrap()).unwrap().len();
+    let size = |count| postcard::to_vec(&entries(count).unwrap()).unwrap().len();
     let (fits, large) = (100_000, 120_000);
     assert!(size(fits) < 2 << 20 && size(large) > 2 << 20, "{} and {}", size(fits), size(large));
     let effects = replica.activate(|_, cx| {

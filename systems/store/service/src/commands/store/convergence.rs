@@ -135,7 +135,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         std::thread::spawn(move || {
-            for at in 0.. {
+            for at in 0..usize::MAX {
                 let (mut socket, _) = listener.accept().unwrap();
                 let _ = socket.read(&mut [0; 2048]);
                 if let Some(statuses) = &answers[at.min(answers.len() - 1)] {

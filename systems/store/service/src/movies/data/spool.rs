@@ -64,7 +64,7 @@ impl Spool {
         let bucket = &mut self.buckets[bucket(row.movie)];
         bucket.rest.push(row);
         if bucket.rest.len() == BLOCK_ROWS {
-            let block = postcard::to_stdvec(&bucket.rest).map_err(io::Error::other)?;
+            let block = postcard::to_vec(&bucket.rest).map_err(io::Error::other)?;
             let file = self.file.take().map_or_else(tempfile::tempfile, Ok)?;
             self.file.insert(file).write_all(&block)?;
             bucket.blocks.push((self.written, block.len()));

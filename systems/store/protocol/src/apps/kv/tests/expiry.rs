@@ -221,7 +221,7 @@ fn a_transaction_with_oversized_replies_still_applies_its_writes() {
 #[test]
 fn decoding_rejects_nested_transactions_batches_and_result_lists() {
     fn check<T: crate::Operation>(leaf: T, list: fn(T) -> T) {
-        let decode = |value: T| postcard::from_bytes::<T>(&postcard::to_stdvec(&value).unwrap()).ok();
+        let decode = |value: T| postcard::from_bytes::<T>(&postcard::to_vec(&value).unwrap()).ok();
         assert_eq!([list(list(leaf.clone())), list(leaf.clone())].map(decode), [None, Some(list(leaf))]);
     }
     check(add("n"), |update| Update::Transaction(vec![Op::Update(update)]));
