@@ -71,22 +71,24 @@ def prove(
 def run(experiment: str | os.PathLike[str], **options: object) -> dict[str, Any]:
     """Runs one seed, such as a saved failure. Raises AssertionError unless it completes, or returns the JSON report.
 
-    A saved failure can pass by its timing alone, so it is then verified: runs with other timings must pass too. The
-    report has that verdict under "verification".
+    A saved failure is then verified on today's files: runs with other timings must pass too, and so must a new search
+    that checks the failed property. The report has that verdict under "verification".
     """
     __tracebackhide__ = True
     report, passed = _command("run", experiment, options, "--no-record")
+    if report["is_saved_failure"] and not _OF_ONE_RUN & options.keys():
+        verdict = report["verification"] = _command("verify", experiment, options)[0]["failures"][0]
+        if verdict["search_passed"]:
+            print(f"The saved failure with seed {report['seed']}: {verdict['text']}.")
+            return report
+        if passed:
+            raise AssertionError("\n".join([verdict["text"], *verdict["screen"]]))
     if why := report.get("inconclusive"):
         raise AssertionError(f"seed {report['seed']} is inconclusive: {why['text']}")
     if not passed:
         raise AssertionError(
             f"seed {report['seed']}: {_reason(report['outcome'], report['violations'], report['error'])}"
         )
-    if report.get("no_longer_fails") is not None and not _OF_ONE_RUN & options.keys():
-        verdict = report["verification"] = _command("verify", experiment, options)[0]["failures"][0]
-        if verdict["screen"]:
-            raise AssertionError("\n".join([verdict["text"], *verdict["screen"]]))
-        print(f"The saved failure with seed {report['seed']}: {verdict['text']}.")
     return report
 
 

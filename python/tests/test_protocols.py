@@ -312,7 +312,7 @@ def test_interleaved_runs_keep_their_own_checks_and_memories():
     assert found["held"] == 69 and found["summary"]["branches"] > 0
 
 
-def test_runs_that_share_a_global_variable_are_repeated_alone():
+def test_a_failure_that_does_not_repeat_alone_is_nondeterminism():
     source = """
 TICKS = [0]
 
@@ -330,7 +330,8 @@ class Global(Protocol):
     def counts_alone(self):
         return self.is_alone
 """
-    assert explore(write(source), range(1, 41), threads=1)["held"] == 40
+    with pytest.raises(AssertionError, match=r"(?s)nondeterministic.*global variable.*counts_alone was violated"):
+        explore(write(source), range(1, 41), threads=1)
 
 
 def test_a_failure_counts_although_the_time_budget_ends_during_its_run():
@@ -356,3 +357,24 @@ class Asker(Protocol):
         return True
 """
     assert run(write(source, "[at('1s', clock(2, offset = '5s'))]"))["outcome"] == "completed"
+
+
+def test_a_saved_failure_passes_after_a_fix_of_its_experiment_but_not_without_its_check():
+    check = "    @always_each\n    def boots_rarely(self):\n        return self.life <= self.most\n"
+    source = TICKER.replace("cx.persist(", "self.most = cx.config['most']; cx.persist(") + check
+    experiment = Path(write(source, RESTART))
+    experiment.write_text(experiment.read_text().replace("count('peers', 3)", "count('peers', 3), count('most', 1)"))
+    with pytest.raises(AssertionError):
+        explore(experiment)
+    saved = next(Path("failures").glob("*.star"))
+    experiment.write_text(experiment.read_text().replace("'most', 1", "'most', 2"))
+    assert run(saved)["verification"]["status"] == "fixed"
+
+    # An old file has no rate of its neighbours.
+    case = json.loads(saved.with_suffix(".json").read_text())
+    saved.with_suffix(".json").write_text(json.dumps({**case, "neighbours": None}))
+    assert run(saved)["verification"]["status"] == "cannot_tell"
+
+    Path("p.py").write_text(Path("p.py").read_text().replace("@always_each", ""))
+    with pytest.raises(AssertionError, match="cannot tell: boots_rarely was not checked"):
+        run(saved)

@@ -23,13 +23,20 @@ fn summary_lists_checked_properties() {
 }
 
 #[test]
-fn passing_a_single_seed_prints_a_hint_about_seed_ranges() {
-    let explore = |seeds| run(folder().path(), ["explore", "flood", "--seeds", seeds]).expect(0);
-    let output = explore("100").expect_stderr(&["runs only seed 100", "--seeds 1..100"]);
-    assert!(output.out.starts_with("No failure in 1 run"), "{output:#?}");
-    assert_eq!(explore("100..100").err, "");
+fn a_single_number_of_seeds_is_refused_with_both_spellings() {
+    let explore = |seeds| run(folder().path(), ["explore", "flood", "--seeds", seeds]);
+    explore("100").expect(2).expect_stderr(&["--seeds 1..100 for", "--seed 100 for"]);
+    explore("100..100").expect(0).expect_stdout(&["No failure in 1 run", "--time-budget"]);
     let sweep = run(folder().path(), ["run", "flood", "--sweep", "peers=2,3", "--seeds", "5"]);
-    sweep.expect(0).expect_stderr(&["--seeds 1..5"]);
+    sweep.expect(2).expect_stderr(&["--seeds 1..5"]);
+}
+
+#[test]
+fn a_default_search_goes_beyond_a_hundred_cheap_seeds() {
+    let explore = |words: &str| run(folder().path(), format!("explore raft --bug forgets-votes {words}").split(' '));
+    explore("--json --seeds 1..100").expect(0);
+    let found = explore("--json").expect(1).json();
+    assert!(found["held"].as_u64().unwrap() >= 100, "{found:#}");
 }
 
 #[test]

@@ -99,7 +99,7 @@ fn verify_tries_faults_that_the_saved_failure_lacks() {
     // A crash is now harmless, but a duplicated reply counts twice.
     edit(folder.path(), "IS_DURABLE = False", "IS_DURABLE = True");
     edit(folder.path(), "self.tickets[asked]", "self.tickets[cx.now]");
-    run(folder.path(), "verify failures").expect(1).expect_stdout(&["new random faults lead to the same finding"]);
+    run(folder.path(), "verify failures").expect(1).expect_stdout(&["a new search has the same finding"]);
 }
 
 #[test]

@@ -12,6 +12,8 @@ mod corpus;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod doctor;
 mod documented;
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+mod edits;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod endings;
 mod errors;
@@ -34,6 +36,7 @@ mod logs;
 mod maelstrom;
 mod mistakes;
 mod movies;
+mod no_dropped_failure;
 mod outputs;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod packs;

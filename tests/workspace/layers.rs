@@ -13,8 +13,8 @@ const SIM: &str = "
     director
     assembly simulation replay determinism explore delta_debugging
     search
-    explain shrinker verification exhaustive
-    pipeline lock_step testing";
+    explain shrinker exhaustive
+    pipeline verification lock_step testing";
 
 /// The files that choose between a deprecated mode and today's.
 const DOORS_TO_LEGACY: [&str; 5] = [

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use rumormill_experiment::{Problem, Values};
 
-use crate::{Failure, output};
+use crate::Failure;
 
 /// The variable that does for all commands what `--snapshot-memory` does for a local search.
 pub(crate) const SNAPSHOT_MEMORY: &str = "RUMORMILL_SNAPSHOT_MEMORY";
@@ -107,34 +107,20 @@ impl Choice {
     }
 }
 
-/// The value of `--seeds`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Seeds {
-    Single(u64),
-    /// The first and last seed, inclusive.
-    Range(u64, u64),
-}
+/// The value of `--seeds`: the first and last seed, inclusive.
+pub(crate) type Seeds = (u64, u64);
 
-pub(crate) fn seeds(text: &str) -> Result<Seeds, &'static str> {
+pub(crate) fn seeds(text: &str) -> Result<Seeds, String> {
     let number = |text: &str| text.trim().parse::<u64>().map_err(|_| "write for example 1..1000");
-    let Some((first, last)) = text.split_once("..") else { return number(text).map(Seeds::Single) };
+    let Some((first, last)) = text.split_once("..") else {
+        return match number(text)? {
+            0 => Err("write --seed 0 for that seed, or a range such as --seeds 1..100".into()),
+            1 => Ok((1, 1)),
+            count => Err(format!("write --seeds 1..{count} for {count} seeds, or --seed {count} for that one seed")),
+        };
+    };
     let (first, last) = (number(first)?, number(last.trim_start_matches('='))?);
-    if first > last { Err("the first seed is greater than the last") } else { Ok(Seeds::Range(first, last)) }
-}
-
-/// Returns the first and last seed. Prints a note for a single number, which is easily mistaken for a count.
-pub(crate) fn seed_range(seeds: Seeds) -> (u64, u64) {
-    match seeds {
-        Seeds::Range(first, last) => (first, last),
-        Seeds::Single(seed) => {
-            if seed > 1 {
-                output::note(&format!(
-                    "--seeds {seed} runs only seed {seed}; for seeds 1 to {seed}, write --seeds 1..{seed}"
-                ));
-            }
-            (seed, seed)
-        }
-    }
+    if first > last { Err("the first seed is greater than the last".into()) } else { Ok((first, last)) }
 }
 
 /// Returns the requested number of threads, or one per core.
@@ -167,9 +153,9 @@ mod tests {
 
     #[test]
     fn seed_ranges_are_parsed() {
-        assert_eq!(seeds("1..1000"), Ok(Seeds::Range(1, 1000)));
-        assert_eq!(seeds("3..=5"), Ok(Seeds::Range(3, 5)));
-        assert_eq!(seeds("7"), Ok(Seeds::Single(7)));
+        assert_eq!(seeds("1..1000"), Ok((1, 1000)));
+        assert_eq!(seeds("3..=5"), Ok((3, 5)));
+        assert_eq!(seeds("1"), Ok((1, 1)));
         assert!(seeds("9..1").is_err() && seeds("").is_err() && seeds("1..x").is_err());
     }
 }

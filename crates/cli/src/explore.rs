@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use rumormill_run::cluster::Work;
 use rumormill_run::{Effort, Order, Search, Workbench};
 
-use super::args::{Choice, JsonArgs, Seeds, positive_duration, seed_range, seeds, threads};
+use super::args::{Choice, JsonArgs, Seeds, positive_duration, seeds, threads};
 use super::cluster::{self, args::ClusterArgs, args::FindingArgs, args::ReportArgs};
 use super::exhaustive::ExhaustiveArgs;
 use super::interrupt::Interrupt;
@@ -13,6 +13,9 @@ use super::mutate::{self, MutateArgs, Mutation};
 use super::run::{chosen, print_notes};
 use super::search_report::{Reporter, RowCommand, SearchBar, previous_findings};
 use super::{CommandResult, Context, Run};
+
+/// The fewest seeds of a search without `--seeds` and `--time-budget`.
+const SEEDS_MIN: u64 = 100;
 
 /// Search many seeds for a bug, then shrink, explain and save the failure
 #[derive(clap::Parser)]
@@ -46,7 +49,7 @@ pub(crate) struct ExploreArgs {
 #[derive(clap::Args)]
 #[command(group(clap::ArgGroup::new("files").args(["report", "junit", "previous"]).multiple(true).conflicts_with_all(["shard", "detach"])))]
 pub(crate) struct SearchArgs {
-    /// The seeds to try, as in 1..1000 (inclusive) [default: 1..100, or as many as the time budget allows]
+    /// The seeds to try, as in 1..1000 (inclusive) [default: as many as fit into the time budget, or into about 30 CPU seconds but at least 100]
     #[arg(long, value_name = "FIRST..LAST", value_parser = seeds)]
     pub(crate) seeds: Option<Seeds>,
     /// Try only this seed, without a Compose file's table unless you add --table
@@ -118,8 +121,10 @@ impl SearchArgs {
             None => workbench.clone(),
         };
         let workbench = &self.corpus.as_ref().map_or_else(|| workbench.clone(), |folder| workbench.with_corpus(folder));
-        let seeds = self.seeds.map(seed_range).or(self.seed.map(|seed| (seed, seed)));
-        let (first, last) = seeds.unwrap_or((1, if self.time_budget.is_some() { u64::MAX } else { 100 }));
+        let seeds = self.seeds.or(self.seed.map(|seed| (seed, seed)));
+        let seeds_min = (seeds.is_none() && self.time_budget.is_none()).then_some(SEEDS_MIN);
+        // Shards divide their seeds before any work is known.
+        let (first, last) = seeds.unwrap_or((1, seeds_min.filter(|_| self.is_sharded()).unwrap_or(u64::MAX)));
         let experiment = workbench.gallery.find(&order.experiment).ok();
         experiment.iter().for_each(|it| print_notes(it, &order.values));
         let order = &mut order.clone();
@@ -136,11 +141,11 @@ impl SearchArgs {
             return cluster::run(job, &self.cluster, thread_count, &report, workbench);
         }
         let interrupt = Interrupt::listen();
-        let bar = SearchBar::new((last - first).saturating_add(1), self.time_budget);
+        let bar = SearchBar::new(seeds_min.unwrap_or((last - first).saturating_add(1)), self.time_budget);
         let threads = threads(thread_count);
         let search = Search { seeds: first..=last, threads, folder: &self.failures, all };
         let mut effort = Effort::default();
-        (effort.time_budget, effort.is_guided) = (self.time_budget, !self.no_guidance);
+        (effort.time_budget, effort.is_guided, effort.seeds_min) = (self.time_budget, !self.no_guidance, seeds_min);
         let found = workbench.search(order, &search, effort, |step| bar.show(step), interrupt.flag());
         bar.clear();
         let found = found?;

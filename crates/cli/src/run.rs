@@ -14,7 +14,7 @@ use rumormill_run::cluster::{Cluster, Engine, Work};
 use rumormill_run::{Mode, Order, Resolved, StartError, Sweep, Workbench};
 use rumormill_trace::RunFile;
 
-use super::args::{Choice, Folders, JsonArgs, Seeds, assignments, seed_range, seeds, threads};
+use super::args::{Choice, Folders, JsonArgs, Seeds, assignments, seeds, threads};
 use super::bar::{Bar, RunBar};
 use super::cluster::args::{ClusterArgs, ReportArgs};
 use super::interrupt::Interrupt;
@@ -244,7 +244,8 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
     let progress = controller.filter(|_| file.mode == rumormill_trace::Mode::Sim).map(|it| it.progress());
     let down = progress.map(|progress| u64::from(progress.peers.saturating_sub(progress.up)));
     let saved_as = experiment.path.clone();
-    Ok(Ended { file, folder, saved_as, down, assessment, allowed: experiment.allowed_gaps(), has_nemesis, changes })
+    let (allowed, is_saved_failure) = (experiment.allowed_gaps(), Workbench::is_saved_failure(&experiment));
+    Ok(Ended { file, folder, saved_as, down, assessment, allowed, has_nemesis, is_saved_failure, changes })
 }
 
 /// Describes the settings in which the command line departs from the experiment's file.
@@ -289,7 +290,7 @@ fn cluster(args: &RunArgs) -> Result<Option<Cluster>, Problem> {
 /// Runs several seeds for each value of one parameter.
 fn sweep(args: &RunArgs, requested: &str, order: Order, workbench: &Workbench) -> CommandResult {
     let (parameter, points) = sweep::points(requested)?;
-    let (first, last) = args.seeds.map_or((order.seed, order.seed), seed_range);
+    let (first, last) = args.seeds.unwrap_or((order.seed, order.seed));
     workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
     if args.cluster.on.is_some() || args.cluster.shard.is_some() {
         let job = workbench.job(&order, first..=last, Work::Sweep { parameter, points });

@@ -35,6 +35,7 @@ pub(crate) struct Ended {
     pub(crate) allowed: Vec<Gap>,
     /// Whether a nemesis has drawn its faults, which its concrete plan no longer shows.
     pub(crate) has_nemesis: bool,
+    pub(crate) is_saved_failure: bool,
     /// If it is a saved failure that has passed, what differs from the time when it was saved.
     pub(crate) changes: Option<Vec<String>>,
 }
@@ -66,6 +67,7 @@ struct Report<'a> {
     vacuous: &'a [&'static str],
     activity: Option<&'a Activity>,
     inconclusive: Option<&'a Inconclusive>,
+    is_saved_failure: bool,
     no_longer_fails: Option<&'a [String]>,
 }
 
@@ -144,6 +146,7 @@ impl Ended {
             vacuous: summary.map_or(&[], |summary| &summary.vacuous),
             activity: summary.map(|summary| &summary.activity).filter(|activity| activity.handlers.start > 0),
             inconclusive: self.inconclusive(),
+            is_saved_failure: self.is_saved_failure,
             no_longer_fails: self.changes.as_deref(),
         }
     }

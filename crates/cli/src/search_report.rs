@@ -153,6 +153,11 @@ fn print_result(found: &Found, findings: &[Finding], doubt: Option<&str>) {
             pass::lines(found).iter().for_each(|line| output::line(line));
             let gone = findings.iter().map(|finding| format!("Gone since the last report: {}", finding.name));
             gone.chain(basis(found)).for_each(|line| output::line(&line));
+            if doubt.is_none() && !found.cancelled {
+                output::line(
+                    "A rarer bug needs a longer search: give it more time with --time-budget, such as 10m or 8h.",
+                );
+            }
         }
         _ => {
             print_screen(&[headline(found, findings)]);

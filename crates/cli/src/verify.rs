@@ -8,7 +8,7 @@ use rumormill_run::{Order, Verified};
 use rumormill_sim::verification::{CONFIDENCE, Goal, Status};
 use serde_json::json;
 
-use super::args::{Choice, JsonArgs, positive_duration};
+use super::args::{Choice, JsonArgs, positive_duration, threads};
 use super::bar::Bar;
 use super::exit::INCONCLUSIVE;
 use super::interrupt::Interrupt;
@@ -21,7 +21,8 @@ use super::{CommandResult, Context, Exit, Failure, Run, output};
 #[command(mut_arg("experiment", |it| it.value_name("FAILURE").help("A saved failure (.star or .json), or a folder of them")))]
 #[command(after_help = "\
 One passing run proves little, since any change shifts the timing. A saved failure knows how often
-it fails with other timings. This runs enough of those on today's code, and then new random faults.
+it fails with other timings. This runs enough of those, and a new search, on today's code, with
+today's experiment, Compose file and variables.
 The exit code is 0 when all are fixed, 1 when one still fails, and 3 when it cannot tell.
 
 Examples:
@@ -40,7 +41,7 @@ pub(crate) struct VerifyArgs {
     /// The confidence that counts as fixed, from 0.5 to 0.999
     #[arg(long, value_name = "SHARE", value_parser = confidence, default_value_t = CONFIDENCE)]
     confidence: f64,
-    /// Save a run with other timing that fails in this folder
+    /// Save a new run that fails in this folder
     #[arg(long, value_name = "DIR")]
     failures: Option<PathBuf>,
     #[command(flatten)]
@@ -79,7 +80,7 @@ impl VerifyArgs {
         interrupt: &Interrupt,
     ) -> Result<Verified, Failure> {
         let workbench = context.workbench()?.open(file)?;
-        let order = Order { experiment: file.into(), threads: 1, ..chosen(&self.choice)? };
+        let order = Order { experiment: file.into(), threads: threads(self.choice.threads), ..chosen(&self.choice)? };
         let (bar, began) = (Bar::new(), Instant::now());
         let is_over = |passes: u32, needed: u32| {
             bar.set(passes.into(), needed.into(), || format!("{passes} of {needed} runs with other timing"));
@@ -95,7 +96,7 @@ impl VerifyArgs {
 fn print(file: &str, verified: &Verified, is_alone: bool) {
     let verification = &verified.verification;
     output::line(&format!("{}: {}", shell_word(file), output::strong(&verified.text)));
-    if verification.is_short_of_time() {
+    if verification.is_short_of_time && verification.status == Status::CannotTell {
         output::line("Raise --time-budget for more.");
     }
     let screen = verified.screen.iter().take(if is_alone { usize::MAX } else { 1 });
@@ -103,7 +104,9 @@ fn print(file: &str, verified: &Verified, is_alone: bool) {
     match &verified.neighbour {
         Some(saved) => next::print(&[next::watch(saved)]),
         None if verified.screen.is_empty() || !is_alone => {}
-        None if verification.runs > 0 => output::line("\nTo save that run, add --failures DIR."),
+        None if verification.runs > 0 || verification.has_new_faults => {
+            output::line("\nTo save that run, add --failures DIR.")
+        }
         None => next::print(&[next::watch(Path::new(file))]),
     }
 }

@@ -50,6 +50,8 @@ pub struct Stack {
     pub settings: Vec<Setting>,
     /// The variables of the environment that the files read, apart from credentials and those of every login.
     pub variables: Vec<String>,
+    /// Whether the environment has each variable that the files read. Those that an env file supplies are left out.
+    pub is_set: std::collections::BTreeMap<String, bool>,
 }
 
 /// Reads the Compose file `file`, with its override file, `.env` and env files.

@@ -81,7 +81,7 @@ pub(crate) fn read(file: &Path, folder: &Path, environment: Lookup, options: &Op
     if !warnings.is_empty() {
         first["notes"] = warnings.into();
     }
-    Ok(Stack { hosts, settings, variables: shell.used() })
+    Ok(Stack { hosts, settings, variables: shell.used(), is_set: shell.asked() })
 }
 
 /// The variable, the last key `name` or the folder.

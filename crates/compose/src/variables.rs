@@ -1,7 +1,7 @@
 //! Where a variable's value comes from: the environment, or else the env files of the project that names it.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::rc::Rc;
 
@@ -41,12 +41,13 @@ pub(crate) struct Shell<'a> {
     lookup: Lookup<'a>,
     pub concealer: Concealer,
     pub project_name: Option<String>,
-    used: RefCell<BTreeSet<String>>,
+    /// The variables that the environment has given (true), and those that nothing has.
+    asked: RefCell<BTreeMap<String, bool>>,
 }
 
 impl<'a> Shell<'a> {
     pub(crate) fn new(lookup: Lookup<'a>) -> Self {
-        Self { lookup, concealer: Concealer::default(), project_name: None, used: RefCell::default() }
+        Self { lookup, concealer: Concealer::default(), project_name: None, asked: RefCell::default() }
     }
 
     /// Reads env files, of which later ones win.
@@ -74,11 +75,14 @@ impl<'a> Shell<'a> {
     /// Returns a value, and the env files that have given it.
     fn find<'d>(&self, defaults: &'d Defaults, name: &str) -> Option<(String, Option<&'d Defaults>)> {
         if let Some(value) = (self.lookup)(name) {
-            self.used.borrow_mut().insert(name.into());
+            self.asked.borrow_mut().insert(name.into(), true);
             self.concealer.learn(name, &value, None);
             return Some((value, None));
         }
-        let owner = defaults.with(name)?;
+        let Some(owner) = defaults.with(name) else {
+            self.asked.borrow_mut().insert(name.into(), false);
+            return None;
+        };
         Some((owner.values.get(name)?.clone(), Some(owner)))
     }
 
@@ -103,12 +107,16 @@ impl<'a> Shell<'a> {
         Some(self.concealer.hide(name, &value, owner.map(|owner| &*owner.files)))
     }
 
+    /// See [`Stack::is_set`](crate::Stack::is_set).
+    pub(crate) fn asked(&self) -> BTreeMap<String, bool> {
+        let mut asked = self.asked.borrow().clone();
+        asked.retain(|name, _| !OF_LOGIN.contains(&name.as_str()));
+        asked
+    }
+
     /// Returns the variables that a command must set to read the files in the same way, apart from credentials.
     pub(crate) fn used(&self) -> Vec<String> {
-        let is_plain = |name: &&String| {
-            !OF_LOGIN.contains(&name.as_str())
-                && !self.concealer.conceals(name, &(self.lookup)(name).unwrap_or_default())
-        };
-        self.used.borrow().iter().filter(is_plain).cloned().collect()
+        let is_plain = |name: &String| (self.lookup)(name).is_some_and(|value| !self.concealer.conceals(name, &value));
+        self.asked().into_keys().filter(is_plain).collect()
     }
 }

@@ -23,6 +23,9 @@ const TEMPLATE: &str = include_str!("compose.star");
 /// The line of the generated source that calls `http_client`.
 const CLIENTS_LINE: u32 = 2;
 
+/// See [`Experiment::variables`].
+pub(crate) type IsSet = std::collections::BTreeMap<String, bool>;
+
 pub(crate) fn is_file_name(name: &str) -> bool {
     name.ends_with(".yaml") || name.ends_with(".yml")
 }
@@ -48,11 +51,11 @@ impl Experiment {
 pub(crate) fn experiment(file: &Path, options: &Options) -> Result<Experiment, Problem> {
     let stack = read(file, &folder_of(file), options)?;
     let hosts = literal(&stack.hosts.into());
-    let plain = generate(file, &hosts, &Settings::default())?;
-    if stack.settings.is_empty() {
-        return Ok(plain);
+    let mut experiment = generate(file, &hosts, &Settings::default())?;
+    if !stack.settings.is_empty() {
+        experiment = generate(file, &hosts, &Settings::sort(&stack.settings, &experiment)?)?;
     }
-    generate(file, &hosts, &Settings::sort(&stack.settings, &plain)?)
+    Ok(Experiment { variables: stack.is_set, ..experiment })
 }
 
 fn generate(file: &Path, hosts: &str, settings: &Settings) -> Result<Experiment, Problem> {
@@ -81,21 +84,21 @@ pub(crate) fn variables(file: &Path, options: &Options) -> Vec<String> {
     read(file, &folder_of(file), options).map(|stack| stack.variables).unwrap_or_default()
 }
 
-/// Replaces the calls in the source of an experiment file, and keeps the numbers of its lines.
-pub(crate) fn expand(source: String, experiment: &Path) -> Result<String, Problem> {
+/// Replaces the calls in the source of an experiment file, and keeps the numbers of its lines. Adds to `is_set`.
+pub(crate) fn expand(source: String, experiment: &Path, is_set: &mut IsSet) -> Result<String, Problem> {
     if !source.contains("compose") {
         return Ok(source);
     }
     let folder = folder_of(experiment);
-    let expanded = expand_for(source.clone(), experiment, &folder)?;
+    let expanded = expand_for(source.clone(), experiment, &folder, is_set)?;
     // The hosts' paths start at the `folder` of `servers(..)`, which only an evaluation can tell.
     match Program::named_by(&expanded).map(|program| resolved(&folder.join(program.folder))) {
-        Some(other) if other != folder => expand_for(source, experiment, &other),
+        Some(other) if other != folder => expand_for(source, experiment, &other, is_set),
         _ => Ok(expanded),
     }
 }
 
-fn expand_for(mut source: String, experiment: &Path, folder: &Path) -> Result<String, Problem> {
+fn expand_for(mut source: String, experiment: &Path, folder: &Path, is_set: &mut IsSet) -> Result<String, Problem> {
     // The evaluation accepts these characters, and the lexer does not. Their stand-ins have as many bytes.
     let spaced = source.replace('\t', " ").replace('\u{a0}', "  ").replace('\u{feff}', "\n\n\n");
     let lexer = Lexer::new(&spaced, &Dialect::AllOptionsInternal, CodeMap::new(String::new(), spaced.clone()));
@@ -113,7 +116,9 @@ fn expand_for(mut source: String, experiment: &Path, folder: &Path) -> Result<St
         let beside = |file: &&str| experiment.with_file_name(file);
         let mut options = Options::default();
         options.overrides = are_listed.then(|| files[1..].iter().map(|file| resolved(&beside(file))).collect());
-        let hosts = literal(&read(&beside(&files[0]), folder, &options)?.hosts.into());
+        let stack = read(&beside(&files[0]), folder, &options)?;
+        is_set.extend(stack.is_set);
+        let hosts = literal(&stack.hosts.into());
         let line_feeds: String = source[*start..end].matches('\n').collect();
         source.replace_range(*start..end, &format!("({hosts}{line_feeds})"));
     }

@@ -238,9 +238,10 @@ pub(crate) fn read_file(path: &Path) -> Entry {
     if path.extension().is_some_and(|end| end == "py") {
         return Entry { name, experiment: launched::experiment(path) };
     }
-    let source = read_text(path, 1).and_then(|source| compose::expand(source, path));
+    let mut variables = BTreeMap::new();
+    let source = read_text(path, 1).and_then(|source| compose::expand(source, path, &mut variables));
     let experiment = source.and_then(|source| Experiment::read(&name, source, Some(path.into())));
-    Entry { name, experiment }
+    Entry { name, experiment: experiment.map(|experiment| Experiment { variables, ..experiment }) }
 }
 
 /// Reads a text file of at most `mib_max` MiB, in any common encoding.

@@ -140,6 +140,7 @@ impl Experiment {
             stop: String::new(),
             source: "".into(),
             path: None,
+            variables: Default::default(),
         };
         let bare = Setup { plan: Plan::default(), topology: Topology::Full, ..setup.clone() };
         read(&outline, setup).or_else(|_| read(&outline, &bare)).or_else(|_| {

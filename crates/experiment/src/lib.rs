@@ -29,6 +29,7 @@ mod units;
 mod unknown;
 mod write;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -77,6 +78,9 @@ pub struct Experiment {
     /// The file's path; `None` for an embedded experiment.
     #[serde(skip)]
     pub path: Option<PathBuf>,
+    /// Whether the environment has each variable that its Compose files read, and that no env file supplies.
+    #[serde(skip)]
+    pub variables: BTreeMap<String, bool>,
 }
 
 /// A human-readable description of a fault, and its time.
@@ -119,6 +123,7 @@ impl Experiment {
             stop: String::new(),
             source,
             path,
+            variables: BTreeMap::new(),
         };
         let setup = experiment.resolve(&Values::new()).map_err(|problems| {
             let first = problems.0.into_iter().next().unwrap_or_default();

@@ -95,6 +95,16 @@ impl Experiment {
         Some(Program { folder: resolved(&resolved(file).parent()?.join(&program.folder)), ..program })
     }
 
+    /// Returns the name by which a file in `folder` can refer to it. `typed` is the name by which it was found.
+    #[must_use]
+    pub fn name_from(&self, folder: &Path, typed: &str) -> String {
+        let Some(path) = &self.path else { return self.name.clone() };
+        let class = crate::generated::python_target(typed).map_or("", |(_, class)| class);
+        // The file itself may be a link, and its paths then start at the link's folder.
+        let file = resolved(path.parent().unwrap_or(path)).join(path.file_name().unwrap_or_default());
+        format!("{}{class}", path_from(&resolved(folder), &file).display())
+    }
+
     /// Returns the source of a saved run as it must be in its program's own folder.
     #[must_use]
     pub fn source_beside_program(&self) -> Option<String> {

@@ -131,6 +131,7 @@ fn experiment_of(parent: &RunFile) -> Experiment {
         stop: String::new(),
         source: parent.source.as_str().into(),
         path: None,
+        variables: Default::default(),
     })
 }
 

@@ -38,10 +38,11 @@ impl Workbench {
         cancel: &AtomicBool,
     ) -> Result<Exhausted, Problems> {
         let order = Order { mode: Mode::Sim, threads: 1, ..order.clone() };
-        let resolved = Resolved::of(self.gallery.find(&order.experiment)?, order, &self.registry)?;
-        let prepared = Prepared::new(self, Variants::new(vec![resolved]), 0)?;
-        let check =
-            Exhaustive::of(prepared.search(search, Effort { time_budget, is_guided: false })?.watch(progress, cancel));
+        let resolved = Resolved::of(self.gallery.find(&order.experiment)?, order.clone(), &self.registry)?;
+        let prepared = Prepared::new(self, &order, Variants::new(vec![resolved]), 0)?;
+        let check = Exhaustive::of(
+            prepared.search(search, Effort { time_budget, is_guided: false, seeds_min: None })?.watch(progress, cancel),
+        );
         let verdict = configure(check).run().map_err(Problem::new)?;
         let saved = verdict.counterexample.as_ref().map(|found| prepared.save(found, search.folder));
         let unsaved = saved.as_ref().and_then(|saved| saved.as_ref().err()).map(ToString::to_string);

@@ -19,6 +19,7 @@ use rumormill_sim::testing::Summary;
 use rumormill_sim::{Report, Settings};
 use serde::Serialize;
 
+use super::found_by::FoundBy;
 use super::mistakes::{is_unfinished, mistake, visible_breakpoint};
 use super::order::{check_mode, complete_plan};
 use super::saved::{self, Run, ending_of, save};
@@ -49,11 +50,13 @@ pub struct Effort {
     pub time_budget: Option<Duration>,
     /// Whether the search is coverage-guided, branching from rarely reached states. Requires a nemesis.
     pub is_guided: bool,
+    /// If set, the search ends after at least so many seeds, once it has done about 30 CPU seconds of counted work.
+    pub seeds_min: Option<u64>,
 }
 
 impl Default for Effort {
     fn default() -> Self {
-        Self { time_budget: None, is_guided: true }
+        Self { time_budget: None, is_guided: true, seeds_min: None }
     }
 }
 
@@ -169,20 +172,27 @@ pub enum Step {
 
 /// A run request that has been validated for a search.
 pub(crate) struct Prepared {
-    variants: Variants,
-    protocol: Arc<dyn Runnable>,
+    found_by: FoundBy,
+    pub(super) variants: Variants,
+    pub(super) protocol: Arc<dyn Runnable>,
     checked: Vec<String>,
-    opening: Opening,
+    pub(super) opening: Opening,
     basis: Vec<String>,
 }
 
 /// Whether a choice of checks only takes some away from the experiment's.
-fn is_exception(check: &[String]) -> bool {
+pub(super) fn is_exception(check: &[String]) -> bool {
     check.first().is_some_and(|name| name.starts_with(crate::checks::EXCEPT))
 }
 
 impl Prepared {
-    pub(super) fn new(workbench: &Workbench, variants: Variants, first_seed: u64) -> Result<Self, Problems> {
+    pub(super) fn new(
+        workbench: &Workbench,
+        order: &Order,
+        variants: Variants,
+        first_seed: u64,
+    ) -> Result<Self, Problems> {
+        let found_by = FoundBy::new(order, &workbench.gallery);
         let first = variants.of_seed(first_seed);
         let protocol = workbench.protocol_of(&first.experiment)?;
         let checked = first.checks(&protocol.properties())?;
@@ -196,7 +206,7 @@ impl Prepared {
             opening.rows.push((round, fault, row.settings()));
             variants.add(row);
         }
-        Ok(Self { variants, protocol, checked, opening, basis: services.basis })
+        Ok(Self { found_by, variants, protocol, checked, opening, basis: services.basis })
     }
 
     /// Saves a counterexample. Returns its experiment file, and a line of code that replays it as a test.
@@ -267,7 +277,7 @@ impl Prepared {
 
     fn save_run(&self, run: &Run<'_>, folder: &Path) -> Result<PathBuf, Problem> {
         let settings = Case::parse(run.json).map_err(Problem::new)?.settings();
-        save(&self.variants.of_settings(&settings), self.protocol.program(), run, folder)
+        save(&self.variants.of_settings(&settings), self.protocol.program(), run, Some(&self.found_by), folder)
     }
 
     pub(crate) fn subject(&self) -> Result<search::Subject, Problem> {
@@ -286,6 +296,7 @@ impl Prepared {
             .all_seeds(search.all)
             .guided(effort.is_guided)
             .time_budget(effort.time_budget)
+            .within_usual_work(effort.seeds_min)
             .smaller(|settings| {
                 let mut smaller = self.variants.smaller(settings);
                 let experiment = &self.variants.of_seed(0).experiment;
@@ -351,7 +362,7 @@ impl Workbench {
     }
 
     pub(crate) fn prepare_search(&self, order: &Order, first_seed: u64) -> Result<Prepared, Problems> {
-        Prepared::new(self, self.variants(order)?, first_seed)
+        Prepared::new(self, order, self.variants(order)?, first_seed)
     }
 
     /// Builds the search, calls `run` to execute it, and saves any counterexample that it finds.

@@ -16,6 +16,7 @@ pub mod cluster;
 mod deprecated;
 mod exhaust;
 mod explore;
+mod found_by;
 mod gauges;
 mod handle;
 mod launched_programs;

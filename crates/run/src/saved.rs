@@ -8,6 +8,7 @@ use rumormill_sim::search::{Case, shell_word};
 use rumormill_sim::{Report, StopRule};
 use rumormill_trace::RunFile;
 
+use super::found_by::FoundBy;
 use super::registry::own_projects;
 use super::{Order, Resolved, Workbench};
 
@@ -57,11 +58,17 @@ impl Workbench {
         Ok(RunFile { checks, ..resolved.run_file() })
     }
 
+    /// Whether a search has saved this experiment. The lab also saves runs that pass.
+    #[must_use]
+    pub fn is_saved_failure(experiment: &Experiment) -> bool {
+        ABOUT.iter().any(|start| experiment.about.starts_with(start)) && experiment.is_saved_run()
+    }
+
     /// If the experiment is a saved failure, describes how its executables, its environment and our version differ from
     /// those that it was saved with.
     #[must_use]
     pub fn changes_since_saved(&self, experiment: &Experiment) -> Option<Vec<String>> {
-        if !ABOUT.iter().any(|start| experiment.about.starts_with(start)) || !experiment.is_saved_run() {
+        if !Self::is_saved_failure(experiment) {
             return None;
         }
         // A JSON file has its programs in the experiment file of the same name.
@@ -82,6 +89,7 @@ pub(super) fn save(
     resolved: &Resolved,
     program: Option<&Program>,
     run: &Run<'_>,
+    found_by: Option<&FoundBy>,
     folder: &Path,
 ) -> Result<PathBuf, Problem> {
     let (mut case, ends) = (Case::parse(run.json).map_err(Problem::new)?, run.ends);
@@ -102,6 +110,7 @@ pub(super) fn save(
     if comment.len() > COMMENT_BYTES_MAX {
         comment.replace_range(comment.floor_char_boundary(COMMENT_BYTES_MAX).., "…");
     }
+    comment.extend(found_by.map(|found_by| format!("\n{}", found_by.line(resolved, program, folder))));
     let written = |stem: &str, file: &Path| {
         let head = format!("{comment}\n{SAVED_BY}{VERSION}\nrumormill run {}", shell_word(&file.to_string_lossy()));
         let written = small.write_seeded(&head, stem, &resolved.order.values, &setup, Some(seed));

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 
 use crate::exhaustive::{self, Exhaustive, Verdict};
 use crate::search::jobs::{Job, Worker};
-use crate::search::part::Failed;
+use crate::search::part::{Failed, unrepeated};
 use crate::search::{Finding, Findings, Part, Search, rounds};
 use remote::{Output, Task};
 
@@ -17,10 +17,11 @@ impl Search<'_> {
     #[inline(never)]
     pub fn run(&self) -> Findings {
         let time_left = rounds::time_left(self);
-        if let Some(Output::Findings(findings)) = self.in_child(|| Task::Run) {
-            return *findings;
-        }
-        let search = || rounds::run(self, self.seeds.clone(), time_left());
+        let is_lost = match self.in_child(|| Task::Run) {
+            Some(Output::Findings(findings)) => return *findings,
+            other => matches!(other, Some(Output::Lost)),
+        };
+        let search = || self.blaming(rounds::run(self, self.seeds.clone(), time_left()), is_lost);
         let conclude = |part| merge::merge(self, vec![part], &time_left);
         let Some(guidance) = &self.subject.code_guidance else { return conclude(search()) };
         guidance.begin();
@@ -31,11 +32,27 @@ impl Search<'_> {
         {
             Worker { search: self, is_over: &|| self.is_cancelled(), fork: None }.run_here(&Job::Audit(seed));
         }
+        // A program that notices the breakpoints in its code fails from its first run on, and is not blamed for that.
+        let has_tolerated_them = matches!(part.failure, Some(Failed::Run(_))) && part.has_pass();
         let findings = conclude(part);
-        // A program is never blamed for what the breakpoints in its code may have caused.
         let have_runs_differed = matches!(findings.finding, Some(Finding::Nondeterminism { .. }));
         let may_repeat = !self.is_cancelled() && time_left().is_none_or(|time| !time.is_zero());
-        if may_repeat && guidance.end_if_suspect(have_runs_differed) { conclude(search()) } else { findings }
+        if !may_repeat || !guidance.end_if_suspect(have_runs_differed) {
+            return findings;
+        }
+        let again = conclude(search());
+        if has_tolerated_them && again.finding.is_none() { findings } else { again }
+    }
+
+    /// Makes a search in lock step fail if it has not found why the child that tried it first was lost.
+    fn blaming(&self, mut part: Part, is_lost: bool) -> Part {
+        if is_lost && !part.has_failure() && !self.is_cancelled() {
+            let text = unrepeated("its process died, or a handler did not return within the experiment's timeout");
+            let failure = Failed::Nondeterminism { seed: *self.seeds.start(), text };
+            part.causes.push(failure.cause());
+            part.failure = Some(failure);
+        }
+        part
     }
 
     /// Searches some of the seeds, without shrinking a failure.
@@ -44,7 +61,7 @@ impl Search<'_> {
     pub fn run_part(&self, seeds: RangeInclusive<u64>) -> Part {
         match self.in_child(|| Task::RunPart(seeds.clone())) {
             Some(Output::Part(part)) => *part,
-            _ => rounds::run(self, seeds, self.time_budget),
+            other => self.blaming(rounds::run(self, seeds, self.time_budget), matches!(other, Some(Output::Lost))),
         }
     }
 

@@ -43,9 +43,11 @@ mod kept;
 mod ledger;
 pub(crate) mod liveness;
 pub(crate) mod neighbours;
+mod origin;
 pub(crate) mod part;
 mod planner;
 mod queue;
+mod quota;
 pub(crate) mod rounds;
 pub(crate) mod sizes;
 pub(crate) mod subject;
@@ -104,6 +106,8 @@ pub struct Search<'a> {
     pub(crate) period: Option<u64>,
     pub(crate) threads: u32,
     pub(crate) time_budget: Option<Duration>,
+    /// See [`Search::within_usual_work`].
+    pub(crate) seeds_min: Option<u64>,
     pub(crate) is_guided: bool,
     pub(crate) tries_all_seeds: bool,
     pub(crate) allowed: Vec<Gap>,
@@ -236,6 +240,7 @@ impl<'a> Search<'a> {
             period: None,
             threads,
             time_budget: None,
+            seeds_min: None,
             is_guided: true,
             tries_all_seeds: false,
             allowed: Vec::new(),
@@ -257,6 +262,13 @@ impl<'a> Search<'a> {
     #[must_use]
     pub fn time_budget(self, budget: Option<Duration>) -> Self {
         Self { time_budget: budget, ..self }
+    }
+
+    /// Ends the search before its last seed, once it has tried `seeds_min` of them and has done the usual work, which
+    /// takes about 30 CPU seconds. Work is counted in events and system calls, so the result is the same everywhere.
+    #[must_use]
+    pub fn within_usual_work(self, seeds_min: Option<u64>) -> Self {
+        Self { seeds_min, ..self }
     }
 
     /// Sets the number of threads. The default is one for each core.

@@ -53,11 +53,11 @@ pub fn check_seeds<P: Simulate>(
 /// Replays a JSON counterexample saved by a [`Search`] or `rumormill explore`, and checks the properties of `P`. Under
 /// `cargo test`, paths are relative to the crate root.
 ///
-/// A change of the protocol can make the run pass by its timing alone. So if it passes, its neighbours
-/// [run too](crate::verification), and the verdict on them is printed.
+/// A change of the protocol can make the run pass by its timing alone. So if it passes, its neighbours and a new
+/// search [run too](crate::verification), and the verdict is printed.
 ///
 /// # Errors
-/// When the run or a neighbour fails, or the file is not a counterexample for `P`.
+/// When one of those fails, the failed property is no longer checked, or the file is not a counterexample for `P`.
 pub fn replay<P: Simulate>(file: impl AsRef<Path>) -> Result<Report, Failure> {
     replay_with(file.as_ref(), P::properties(), Subject::new)
 }
@@ -73,7 +73,7 @@ pub fn replay_with<P: Simulate>(
     let case = Case::read(file).map_err(failure)?;
     let subject = case.subject(properties, subject).map_err(failure)?;
     subject.serve_if_requested();
-    case.replay(&subject).map_err(failure)
+    case.replay(subject).map_err(failure)
 }
 
 /// Why a test did not pass. `Debug` prints the same text as `Display`, so a test can use `?` or `unwrap`.

@@ -59,7 +59,7 @@ impl ExploreArgs {
         let options = self.nodes.options(0).map_err(Failure::input)?;
         let (name, source) = (format!("maelstrom-{}", options.workload.name()), self.source(&options));
         let (file, mut workbench) = (format!("{name}.star"), context.workbench()?);
-        self.search.seeds = self.search.seeds.or(self.test_count.map(|count| Seeds::Range(1, count)));
+        self.search.seeds = self.search.seeds.or(self.test_count.map(|count| (1, count)));
         if self.search.is_sharded() {
             save_for_shards(&file, &source).map_err(Failure::input)?;
             return self.search.run(&workbench.open(&file)?, &Order::new(&file), self.threads, &Default::default());

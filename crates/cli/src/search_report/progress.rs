@@ -46,6 +46,7 @@ impl SearchBar {
         };
         match self.time_budget {
             Some(budget) => self.bar.set_by_time(budget, words),
+            None if tried > self.seeds => self.bar.set_words(words),
             None => self.bar.set(tried, self.seeds, words),
         }
     }

@@ -272,7 +272,7 @@ impl Workbench {
 
 fn search<'a>(job: &Job, threads: u32, folder: &'a Path) -> (Search<'a>, Effort) {
     let (all, effort) = match job.work {
-        Work::Explore { is_guided, all, time_budget } => (all, Effort { time_budget, is_guided }),
+        Work::Explore { is_guided, all, time_budget } => (all, Effort { time_budget, is_guided, seeds_min: None }),
         Work::Sweep { .. } => (true, Effort::default()),
     };
     (Search { seeds: job.seeds.clone(), threads, folder, all }, effort)

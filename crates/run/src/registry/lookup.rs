@@ -12,7 +12,7 @@ use super::{Registry, Runnable, own_projects, program};
 use crate::Workbench;
 
 /// The argument of `servers(..)` that names a mutant.
-pub(super) const MUTANT: &str = "mutant";
+pub(crate) const MUTANT: &str = "mutant";
 
 type Found = Result<Arc<dyn Runnable>, Problem>;
 

@@ -29,6 +29,11 @@ use rumormill_sim::search::{Assessment, Subject};
 use rumormill_sim::{Checks, Report, Settings, SettingsError, Simulate, Simulation, Status};
 use serde::Serialize;
 
+pub(crate) use lookup::MUTANT;
+
+/// The argument in which a saved failure has the variables that its programs inherited.
+pub(crate) const INHERITED: &str = "inherited";
+
 use crate::rewind::{Rewind, Rewinder, rerunning};
 pub use checks::{Checked, PropertyLine};
 pub(crate) use program::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};

@@ -25,14 +25,11 @@ use rumormill_supervisor::{
 use serde_json::{Map, Value, json};
 
 use super::packed::Packed;
-use super::{BoxedSink, Checked, PropertyLine, Runnable, SimulateError, Simulated, checks};
+use super::{BoxedSink, Checked, INHERITED, PropertyLine, Runnable, SimulateError, Simulated, checks};
 use crate::rewind::{Rewind, rerunning};
 
 /// The argument in which a saved failure has the hashes of its executables.
 const HASHES: &str = "hashes";
-
-/// The argument in which it has the variables that its programs inherited.
-const INHERITED: &str = "inherited";
 
 /// The argument that says that its hosts have fixed paths. Those of release 0.1.3 and earlier saw the real ones.
 const FIXED_PATHS: &str = "fixed_paths";

@@ -41,6 +41,10 @@ impl Assertions {
         }
     }
 
+    pub(crate) fn has(&self, name: &str) -> bool {
+        self.0.contains_key(name)
+    }
+
     /// Whether a run has evaluated an assertion that could have failed.
     fn has_checked(&self) -> bool {
         self.0.get(ANY_CHECK).is_some_and(|count| count.runs > 0)

@@ -48,6 +48,8 @@ struct Request {
     tries_all_seeds: bool,
     allowed: Vec<Gap>,
     #[serde(default)]
+    seeds_min: Option<u64>,
+    #[serde(default)]
     corpus: Option<std::path::PathBuf>,
 }
 
@@ -64,6 +66,8 @@ pub(crate) enum Output {
     Findings(Box<Findings>),
     Part(Box<Part>),
     Verdict(Box<Result<Verdict, String>>),
+    /// The child has died or hung at its task.
+    Lost,
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -87,12 +91,16 @@ impl Search<'_> {
             is_guided: self.is_guided,
             tries_all_seeds: self.tries_all_seeds,
             allowed: self.allowed.clone(),
+            seeds_min: self.seeds_min,
             corpus: self.corpus.clone(),
         };
         let mut line = serde_json::to_string(&request).ok()?;
+        let mut has_begun = false;
         loop {
             let mut smaller = Vec::new();
-            match serde_json::from_str(&exchange(line)?).ok()? {
+            let Some(answer) = exchange(line) else { return has_begun.then_some(Output::Lost) };
+            has_begun = true;
+            match serde_json::from_str(&answer).ok()? {
                 FromChild::Progress { tried, shrinking } => {
                     tried.into_iter().for_each(|(seed, outcome)| (self.progress)(Progress::Tried { seed, outcome }));
                     if let Some((tries, Stored(settings), report)) = shrinking.as_deref() {
@@ -115,7 +123,7 @@ impl Search<'_> {
                         Output::Verdict(result) => {
                             all.extend(result.iter_mut().filter_map(|verdict| verdict.counterexample.as_deref_mut()));
                         }
-                        Output::Part(_) => {}
+                        Output::Part(_) | Output::Lost => {}
                     }
                     for found in all {
                         found.settings.threads = 1;
@@ -172,6 +180,7 @@ pub(crate) fn serve(subject: &Subject, request: &str, exchange: Exchange<'_>) ->
         is_guided,
         tries_all_seeds,
         allowed,
+        seeds_min,
         corpus,
     } = serde_json::from_str(request)?;
     let reporter = Mutex::new(Reporter {
@@ -207,9 +216,12 @@ pub(crate) fn serve(subject: &Subject, request: &str, exchange: Exchange<'_>) ->
         is_guided,
         tries_all_seeds,
         allowed,
+        seeds_min,
         corpus,
         ..Search::of(subject.checking(&properties), seeds, settings)
     };
+    // From its first line on, the host knows that the child has understood the request.
+    reporter().report(None);
     let output = match task {
         Task::Run => Output::Findings(search.run().into()),
         Task::RunPart(seeds) => Output::Part(search.run_part(seeds).into()),

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{CargoTest, Subject};
 use crate::search::neighbours::Neighbourhood;
+use crate::search::origin::Origin;
 use crate::{Report, Settings, Simulate, StopRule};
 
 const FORMAT: u32 = 1;
@@ -129,6 +130,21 @@ impl Case {
     #[must_use]
     pub fn property(&self) -> Option<&str> {
         self.property.as_deref().filter(|name| !GUARDS.contains(name))
+    }
+
+    /// Returns the violated property, also a built-in one.
+    #[must_use]
+    pub fn violated(&self) -> Option<&str> {
+        self.property.as_deref()
+    }
+
+    pub(crate) fn origin(&self) -> Option<&Origin> {
+        self.neighbours.as_ref()?.origin.as_ref()
+    }
+
+    /// Whether a failing run has the same finding or, if the file lacks that, the same property.
+    pub(crate) fn has_finding_of(&self, report: &Report) -> bool {
+        self.origin().map_or_else(|| self.has_property_of(report), |origin| origin.has_finding_of(report))
     }
 
     /// Whether a failing run has violated the same property, or like this one none.

@@ -12,7 +12,8 @@ use super::subject::violations;
 use super::{Case, Cause, GRACE, Search, Subject, rounds};
 use crate::recoveries::{is_input, is_recovery};
 use crate::report::counted;
-use crate::search::neighbours::{Neighbourhood, Origin};
+use crate::search::neighbours::Neighbourhood;
+use crate::search::origin::Origin;
 use crate::{Report, Settings};
 
 /// The variable that adds all steps to the message of a failing test.
@@ -116,8 +117,9 @@ impl Counterexample {
         case.neighbours = Neighbourhood::measure(subject, &found.settings, latency, &|| is_over() && is_grace_over());
         let mut origin = Settings { peers: found.settings.peers, ..search.origin_of(&found.settings) };
         origin.restrict();
-        if let Some(neighbours) = case.neighbours.as_mut().filter(|_| origin.plan.is_adaptive()) {
-            neighbours.origin = Some(Origin { plan: origin.plan, finding: found.name() });
+        if let Some(neighbours) = &mut case.neighbours {
+            let assertion = Some(std::mem::take(&mut neighbours.assertion));
+            neighbours.origin = Some(Origin { plan: origin.plan, finding: found.name(), assertion });
         }
         Self { json: case.to_json(), ..found }
     }

@@ -88,6 +88,10 @@ pub(crate) struct JobOutput {
 }
 
 impl JobOutput {
+    pub(super) fn failing(failure: Failed) -> Self {
+        Self { failure: Some(failure), ..Self::default() }
+    }
+
     fn stuck(job: &Job, why: &str, json: &str) -> Self {
         let run = if let Job::Seed(_) = job { "seed" } else { "a branch of seed" };
         let mut output = Self::default();
@@ -125,7 +129,9 @@ impl Worker<'_> {
         if let Some(control) =
             first.failure.as_ref().and_then(Failed::unrecovered).and_then(|settings| self.control(settings))
         {
-            return if let Job::Seed(_) = job { control } else { JobOutput::default() };
+            // Its lack of answers makes the search inconclusive, also if it has come from a branch.
+            let seeds = u64::from(matches!(job, Job::Seed(_)));
+            return JobOutput { totals: Summary { seeds, ..control.totals }, ..control };
         }
         if let Some(Failed::Stuck { text, run, .. }) = &first.failure
             && self.may_pass_over(job)

@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 use crate::director::{Cue, Director, Follower, Heard, Pending, Tie};
 use crate::engine::{CheckedEngine, Control};
 use crate::recoveries::is_recovery;
-use crate::search::Cause;
-use crate::search::subject::{Purpose, Subject, advance, advance_within, guarded};
+use crate::search::origin::{Assertion, Origin};
+use crate::search::subject::{Purpose, Subject, advance_within, guarded};
 use crate::{Report, Settings};
 
 /// Measuring ends with so many failures, once it has had as many runs. Runs of hosts are dear.
@@ -200,38 +200,9 @@ pub(crate) struct Neighbourhood {
     traps: usize,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
-}
-
-/// The random faults and operations among which a failure was found.
-///
-/// A change of the code can take a bug beyond the reach of all neighbours: after one more log line, a stall "after the
-/// calls read, write" hits another place. New random faults do not depend on such details.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Origin {
-    pub plan: Plan,
-    /// The [name](Cause::name) of the failure's cause.
-    pub finding: String,
-}
-
-impl Origin {
-    /// Runs a seed, and returns the run if it has the same finding, and its cost.
-    pub(crate) fn run(
-        &self,
-        subject: &Subject,
-        settings: &Settings,
-        seed: u64,
-        is_cancelled: &dyn Fn() -> bool,
-    ) -> (Option<(Settings, Report)>, u64) {
-        let settings = Settings { seed, plan: self.plan.clone(), ..settings.clone() };
-        let run = guarded(|| {
-            let mut run = subject.start(&settings, Purpose::Audit)?;
-            let report = advance(&mut run, Instant::MAX, &mut |_| {}, is_cancelled).map(|()| run.report());
-            let is_same = |report: &Report| report.refusal().is_none() && Cause::name_of(report) == self.finding;
-            let failing = report.filter(is_same).map(|it| (Settings { plan: run.concrete_plan(), ..settings }, it));
-            Ok((failing, (subject.cost)(&run.report())))
-        });
-        run.unwrap_or_default()
-    }
+    /// What has failed in the run itself, for its origin.
+    #[serde(skip)]
+    pub assertion: Assertion,
 }
 
 /// Returns the latencies that neighbours may have. The widest is the least sensitive to a change of the code, and comes
@@ -264,7 +235,8 @@ impl Neighbourhood {
             let Some(report) = finish(&mut run, u64::MAX / 20, is_cancelled) else { return Ok(None) };
             let ties = Neighbours::tied(settings, Duration::ZERO, &Director::take_heard(&mut run)).ties;
             let latency = settings.plan.network.latency.clone();
-            Ok(Some((report, Self { runs: 0, failures: 0, latency, ties, traps: sprung_traps(&run), origin: None })))
+            let (traps, assertion) = (sprung_traps(&run), Assertion::of(subject, &run, &report));
+            Ok(Some((report, Self { runs: 0, failures: 0, latency, ties, traps, origin: None, assertion })))
         })
     }
 

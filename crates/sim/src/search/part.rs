@@ -41,6 +41,12 @@ impl Part {
     pub fn has_failure(&self) -> bool {
         self.failure.is_some()
     }
+
+    /// Whether a seed or a row has passed.
+    pub(crate) fn has_pass(&self) -> bool {
+        let [seeds, ..] = self.totals;
+        seeds > 0 || self.table.iter().flat_map(|table| &table.rows).any(|row| row.failure.is_none())
+    }
 }
 
 /// A group of failures with the same cause.
@@ -87,6 +93,11 @@ impl Cause {
         };
         let location = self.location.as_deref().map(|location| format!("/{}", short(location))).unwrap_or_default();
         format!("{}{location}", label(&self.cause))
+    }
+
+    /// Whether it is a failure that a run can show.
+    pub(crate) fn is_of_a_run(&self) -> bool {
+        !["nondeterminism", "invalid"].contains(&self.cause.as_str())
     }
 
     /// Merges this cause into a list that is ordered by first occurrence.
@@ -161,6 +172,24 @@ impl Failed {
         Self::Run(Box::new(FailedRun { report, reason: reason(run), branched_at, settings }))
     }
 
+    /// Whether a check has failed, as opposed to a handler or a process.
+    pub(crate) fn is_violation(&self) -> bool {
+        let Self::Run(run) = self else { return false };
+        let violation = run.report.violations.first();
+        violation.is_some_and(|it| it.property != "no_panic") || matches!(run.report.symptom(), Symptom::Panic { .. })
+    }
+
+    /// Returns what a failure amounts to if its run passes the next time.
+    pub(crate) fn unrepeated(self) -> Self {
+        match self {
+            Self::Run(run) => Self::Nondeterminism { seed: run.settings.seed, text: unrepeated(&run.reason) },
+            Self::Invalid { seed, text } | Self::Stuck { seed, text, .. } => {
+                Self::Nondeterminism { seed, text: unrepeated(&text) }
+            }
+            differing => differing,
+        }
+    }
+
     /// Returns the settings of a run in which the service has not recovered.
     pub(crate) fn unrecovered(&self) -> Option<&Settings> {
         let Self::Run(run) = self else { return None };
@@ -175,6 +204,15 @@ impl Failed {
         };
         Cause { cause: cause.into(), location: None, count: 1, seeds: vec![seed] }
     }
+}
+
+/// Describes a failure that has happened only once.
+pub(crate) fn unrepeated(reason: &str) -> String {
+    format!(
+        "the protocol is nondeterministic: a run has failed, and has passed when it was repeated. Look for state that \
+         outlives a run, such as a global variable or a file, and for the wall clock or unseeded randomness.\n\
+         The first time, {reason}"
+    )
 }
 
 /// See [`Cause::location`].

@@ -33,6 +33,7 @@ use super::Search;
 use super::corpus::{Corpus, Moment, Path, Reached};
 use super::jobs::{Job, JobOutput, branch_events_max};
 use super::ledger::Ledger;
+use super::quota::Quota;
 use super::subject::guarded;
 use crate::Settings;
 use crate::director::{Family, Style, Turn};
@@ -80,8 +81,9 @@ pub(super) struct Planner {
     is_guided: bool,
     threads: u32,
     siblings: u64,
-    /// Those that are left.
+    /// Those that are left, until the quota grants more.
     seeds: RangeInclusive<u64>,
+    quota: Quota,
     /// The latest that have passed, with their cluster sizes.
     recent: VecDeque<(u64, u32)>,
     pub(super) corpus: Corpus,
@@ -109,6 +111,7 @@ impl Planner {
     pub(super) fn new(search: &Search<'_>, seeds: RangeInclusive<u64>) -> Self {
         let mut origins = Ledger::new();
         origins.offer(Origin::Seed, 1.0);
+        let (quota, seeds) = Quota::new(search, seeds);
         Self {
             // The first seed reports whatever goes wrong here.
             is_guided: guarded(|| Ok(is_guided(search))).unwrap_or(false),
@@ -125,12 +128,18 @@ impl Planner {
             seed_events: 0,
             rng: Rng::new(*seeds.start()),
             seeds,
+            quota,
         }
     }
 
     /// Returns the next jobs after so many seeds have passed, or `None` at the end.
     pub(super) fn next_round(&mut self, passed: u64) -> Option<Vec<Job>> {
         let mut jobs = Vec::new();
+        if self.seeds.is_empty()
+            && let Some(more) = self.quota.grant(passed)
+        {
+            self.seeds = more;
+        }
         if !self.is_guided {
             let count = passed.clamp(*SEEDS_PER_THREAD.start(), *SEEDS_PER_THREAD.end()) * u64::from(self.threads);
             jobs.extend(self.seeds.by_ref().take(count as usize).map(Job::Seed));
@@ -215,6 +224,7 @@ impl Planner {
                 self.recent.truncate(RECENT_SEEDS);
             }
             let work = run.work;
+            self.quota.count_run(work);
             let novelty = self.corpus.add(run, &mut self.rng);
             self.origins.record(origin, work, novelty);
             lead.into_iter().for_each(|lead| self.leads.record(lead, work, novelty));

@@ -153,30 +153,30 @@ fn start_of(search: &Search<'_>, job: &Job) -> Option<u64> {
 /// Runs jobs in parallel and returns their results in order. Stops at the first failure unless `tries_all_seeds`.
 ///
 /// Interleaved runs share a process, so one can make another fail. The first failure among them therefore clears
-/// `may_interleave`, and every job that has not passed runs again.
+/// `may_interleave`, and every job that has not passed runs again. A failure that is then gone is nondeterminism.
 fn run_jobs(worker: &Worker<'_>, queue: &Queue<ThreadId>, jobs: &[Job], may_interleave: &mut bool) -> Vec<JobOutput> {
     let search = worker.search;
     let Some(last) = jobs.len().checked_sub(1) else { return Vec::new() };
     let results: Vec<OnceLock<JobOutput>> = jobs.iter().map(|_| OnceLock::new()).collect();
     // The time budget does not end the repetition of a failed job, because the search would then pass unchecked.
-    let has_failed: Vec<AtomicBool> = jobs.iter().map(|_| AtomicBool::new(false)).collect();
+    let first_failures: Vec<OnceLock<Failed>> = jobs.iter().map(|_| OnceLock::new()).collect();
     let repeater = Worker { is_over: &|| search.is_cancelled(), ..*worker };
     let run_next = || loop {
         let index = queue.take(this_thread())?;
-        let worker = if has_failed[index].load(Ordering::Relaxed) { &repeater } else { worker };
+        let worker = if first_failures[index].get().is_some() { &repeater } else { worker };
         if results[index].get().is_none() && !(worker.is_over)() {
             return Some((index, worker.run_job(&jobs[index])));
         }
     };
     let step = |is_interleaved: bool| {
-        let Some((index, output)) = search.subject.at_home(run_next) else { return false };
+        let Some((index, mut output)) = search.subject.at_home(run_next) else { return false };
         let goes_on = search.tries_all_seeds || matches!(jobs[index], Job::Row { .. });
         let stops = output.failure.is_some() && (is_interleaved || !goes_on);
         if stops {
             queue.fail(index);
         }
-        if stops && is_interleaved {
-            has_failed[index].store(true, Ordering::Relaxed);
+        if let Some(failure) = output.failure.take_if(|_| is_interleaved) {
+            _ = first_failures[index].set(failure);
         } else {
             let seed = jobs[index].seed();
             output.outcome.into_iter().for_each(|outcome| (search.progress)(Progress::Tried { seed, outcome }));
@@ -195,5 +195,22 @@ fn run_jobs(worker: &Worker<'_>, queue: &Queue<ThreadId>, jobs: &[Job], may_inte
         *may_interleave = first_failing(true, &|step| _ = catch_panic(|| interleave(width, step))).is_none();
     }
     let last = first_failing(false, &|step| while step() {}).unwrap_or(last);
-    results.into_iter().take(last + 1).filter_map(OnceLock::into_inner).collect()
+    let mut outputs = Vec::from_iter(results.into_iter().take(last + 1).filter_map(OnceLock::into_inner));
+    for failure in first_failures.into_iter().take(last + 1).filter_map(OnceLock::into_inner) {
+        if !search.is_cancelled() && !is_explained(&failure, &outputs) {
+            outputs.push(JobOutput::failing(failure.unrepeated()));
+        }
+    }
+    outputs
+}
+
+/// Whether a failure among interleaved runs has come again, or is the end of their process, which another run has caused.
+fn is_explained(first: &Failed, outputs: &[JobOutput]) -> bool {
+    let cause = first.cause();
+    for again in outputs.iter().filter_map(|output| output.failure.as_ref()) {
+        if again.cause().name() == cause.name() || !first.is_violation() && !again.is_violation() {
+            return true;
+        }
+    }
+    false
 }

@@ -65,12 +65,12 @@ impl Exhaustive<'_> {
 }
 
 impl Case {
-    /// Runs the case and, if it passes, its neighbours. Explains the first run that fails.
-    pub(crate) fn replay(self, subject: &Subject) -> Result<Report, String> {
+    /// Runs the case and, if it passes, its neighbours and a new search. Explains the first run that fails.
+    pub(crate) fn replay(self, subject: Subject) -> Result<Report, String> {
         let settings = self.settings();
         let (report, Assessment { gaps, .. }) = match subject.run_and_assess(&settings) {
             Ok(passed) => passed,
-            Err(text) => return Err(text + &self.save(None, subject)),
+            Err(text) => return Err(text + &self.save(None, &subject)),
         };
         if let Some(why) = gaps.iter().find(|why| why.gap == Gap::Undecided) {
             return Err(format!("inconclusive: {why}"));
@@ -78,10 +78,15 @@ impl Case {
         // A test has no time budget, so that its verdict is the same on every machine.
         let budget = subject.shrink_budget / if self.neighbours.is_some() { 1 } else { 4 };
         let goal = Goal { confidence: CONFIDENCE, is_over: &|_, _| false };
-        let verification = subject.verify_within(Some(&self), &settings, &goal, budget)?;
+        let namesake = subject.checking(&[]);
+        let search = Search::around(subject, Some(&self), &settings);
+        let verification = search.verify_within(Some(&self), Some(&settings), &goal, budget)?;
         if let Some(found) = &verification.counterexample {
-            let saved = Self::parse(&found.json).map(|case| case.save(None, subject)).unwrap_or_default();
+            let saved = Self::parse(&found.json).map(|case| case.save(None, &namesake)).unwrap_or_default();
             return Err(format!("{verification}\n{}{saved}", found.tell("")));
+        }
+        if !verification.search_passed {
+            return Err(verification.to_string());
         }
         let version = self.version.as_deref().unwrap_or("0.1.2 or earlier");
         let saved_by =

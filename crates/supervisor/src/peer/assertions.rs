@@ -126,6 +126,9 @@ impl Supervised {
                 self.publish_standing(cx, &name, Standing::Satisfied);
             }
             (true, true) => {
+                if !assertion.is_unreachable() {
+                    self.publish_standing(cx, &name, Standing::Expected);
+                }
                 let how = if assertion.is_unreachable() { "it was reached" } else { "its condition is false" };
                 let details = mask(&assertion.details.to_string()).into_owned();
                 let details = match &details[..details.floor_char_boundary(DETAILS_BYTES_MAX)] {

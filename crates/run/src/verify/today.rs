@@ -1,0 +1,158 @@
+//! Carries a saved failure over to today's experiment: that has the hosts, the defaults and the checks, and the failure
+//! has the faults and the parameters of its search.
+
+use std::path::Path;
+
+use rumormill_experiment::{Experiment, Gallery, Problem, Problems, Program, Values};
+use rumormill_sim::search::{Case, Round};
+use serde_json::Value;
+
+use super::{Task, Verified};
+use crate::checks::RECOVERS;
+use crate::explore::{Prepared, is_exception};
+use crate::found_by::FoundBy;
+use crate::order::complete_plan;
+use crate::registry::{INHERITED, MUTANT};
+use crate::{Effort, Order, Resolved, Search, Workbench};
+
+pub(super) fn exists(found_by: &FoundBy) -> bool {
+    let name = &found_by.experiment;
+    let file = name.rsplit_once(".py:").map_or_else(|| name.clone(), |(stem, _)| format!("{stem}.py"));
+    !Gallery::is_file_name(name) || Path::new(&file).exists()
+}
+
+impl Workbench {
+    pub(super) fn verify_today(&self, task: &Task<'_>, found_by: &FoundBy) -> Result<Verified, Problems> {
+        if found_by.lacks_command {
+            let doubt = "its --test-command has a secret, and so is not saved; search again";
+            return self.verify_as_saved(task, Some(doubt.into()));
+        }
+        let then = task.failure.program();
+        let mut workbench = self.clone();
+        workbench.gallery = workbench.gallery.with_compose_options(found_by.compose.clone());
+        if let Some(mutant) = then.as_ref().and_then(|program| program.arguments.get(MUTANT)?.as_str()) {
+            workbench = workbench.with_mutant(mutant);
+        }
+        let today = workbench.gallery.find(&found_by.experiment);
+        let unset = unset_variables(found_by, then.as_ref(), today.as_ref().ok());
+        let prepared = today.map_err(Problems::from).and_then(|today| {
+            let prepared = workbench.prepare_search(&order_of(task, found_by, &found_by.values, &today), 1)?;
+            Ok((today, prepared))
+        });
+        let (today, mut prepared) = match (prepared, &unset) {
+            (Err(_), Some(unset)) => return Ok(Verified::doubting(unset.clone())),
+            (prepared, _) => prepared?,
+        };
+        if let Some(lost) = then.as_ref().and_then(|then| lost_check(task, then, prepared.protocol.program()?)) {
+            return Ok(Verified::doubting(lost));
+        }
+        keep_rows_around(&mut prepared, found_by.run.get("fault").and_then(Value::as_str).unwrap_or_default());
+        let saved = workbench.saved_run(task, order_of(task, found_by, &found_by.run, &today), today, &prepared);
+        let settings = saved.as_ref().map(Resolved::settings);
+        saved.into_iter().for_each(|saved| prepared.variants.add(saved));
+
+        let search = Search { seeds: 1..=1, threads: task.order.threads, folder: Path::new(""), all: true };
+        let search = prepared.search(&search, Effort::default())?;
+        let verification = search.verify(task.case.as_ref(), settings.as_ref(), task.goal);
+        let mut verification = verification.map_err(|why| Problem::new(why).in_file(&task.order.experiment))?;
+        unset.into_iter().for_each(|unset| verification.withdraw(unset));
+        Ok(Verified::of(verification, |found| {
+            task.folder.map(|folder| Ok(prepared.save(found, folder)?.0)).transpose()
+        })?)
+    }
+
+    /// Returns the saved run with today's parameters, unless its faults no longer fit the peers.
+    fn saved_run(&self, task: &Task<'_>, order: Order, today: Experiment, prepared: &Prepared) -> Option<Resolved> {
+        let protocol = &*prepared.protocol;
+        let mut then = task.failure.resolve(&Values::new()).ok()?;
+        let mut run = Resolved::with_protocol(today, None, order, &self.registry, protocol).ok()?;
+        if run.setup.peers != then.peers || !have_like_hosts(task.failure.program().as_ref(), protocol.program()) {
+            return None;
+        }
+        complete_plan(&mut then.plan, &task.failure, protocol);
+        then.stop.time_limit = task.order.time_limit.unwrap_or(then.stop.time_limit);
+        (run.setup.plan, run.setup.topology, run.setup.stop) = (then.plan, then.topology, then.stop);
+        protocol.check_settings(&run.settings()).ok().map(|()| run)
+    }
+}
+
+/// Returns the request of the search that has found the failure, with the user's options on top.
+fn order_of(task: &Task<'_>, found_by: &FoundBy, values: &Values, today: &Experiment) -> Order {
+    let mut values = today.with_current_names(values);
+    values.retain(|name, _| today.parameter(name).is_some());
+    values.extend(task.order.values.clone());
+    let check = match (found_by.check.clone(), task.order.check.clone()) {
+        (Some(then), Some(now)) if is_exception(&now) => Some([then, now].concat()),
+        (then, now) => now.or(then),
+    };
+    let time_limit = task.order.time_limit.or(found_by.time_limit);
+    Order { values, check, time_limit, seed: task.order.seed, ..Order::new(&found_by.experiment) }
+}
+
+/// Whether each number stands for the same host as then. A host may have been renamed, but none has changed places.
+fn have_like_hosts(then: Option<&Program>, today: Option<&Program>) -> bool {
+    let [then, today] = [then, today].map(|program| program.map(Program::host_names).unwrap_or_default());
+    then.iter().zip(&today).all(|(old, new)| old == new || !today.contains(old) && !then.contains(new))
+}
+
+/// Keeps those rows of the table that have no fault, or a fault of the services that this one has hit.
+fn keep_rows_around(prepared: &mut Prepared, fault: &str) {
+    let mut hit = prepared.protocol.program().map(Program::host_names).unwrap_or_default();
+    let hits = |fault: &str, service: &String| fault.split(' ').any(|word| word == service);
+    // If its services have been renamed, any row may be the one.
+    if fault != "none" && hit.iter().all(|service| !hits(fault, service)) && !fault.is_empty() {
+        return;
+    }
+    hit.retain(|service| hits(fault, service));
+    prepared.opening.rows.retain(|(round, other, _)| match round {
+        Round::Calm => !fault.is_empty(),
+        Round::Pairs => hit.len() > 1 && hit.iter().all(|service| hits(other, service)),
+        _ => hit.iter().any(|service| hits(other, service)),
+    });
+}
+
+/// Names the variables that were set for the search, and that today's experiment lacks.
+fn unset_variables(found_by: &FoundBy, then: Option<&Program>, today: Option<&Experiment>) -> Option<String> {
+    let is_read = |name: &&String| today.is_none_or(|today| today.variables.contains_key(*name));
+    let inherited = then.and_then(|program| program.arguments.get(INHERITED)?.as_object());
+    let mut unset = Vec::new();
+    for name in found_by.variables.iter().filter(is_read).chain(inherited.into_iter().flat_map(|all| all.keys())) {
+        if std::env::var_os(name).is_none() {
+            unset.push(name.as_str());
+        }
+    }
+    let (names, verb) = (unset.join(", "), if unset.len() == 1 { "was" } else { "were" });
+    (!unset.is_empty()).then(|| format!("{names} {verb} set for the search, but not now; set a value, or an empty one"))
+}
+
+fn hosts_of(program: &Program) -> &[Value] {
+    program.arguments.get("hosts").and_then(Value::as_array).map_or(&[], Vec::as_slice)
+}
+
+/// Names a service that has lost its health check or its tests, if the failure may have been theirs.
+fn lost_check(task: &Task<'_>, then: &Program, today: &Program) -> Option<String> {
+    task.case.as_ref().and_then(Case::violated).filter(|name| *name == RECOVERS)?;
+    for (place, old) in hosts_of(then).iter().enumerate().filter(|(_, host)| host["from_compose"] == true) {
+        let namesake = hosts_of(today).iter().find(|new| new["name"] == old["name"]);
+        let new = namesake.or(hosts_of(today).get(place)).unwrap_or(&Value::Null);
+        for (key, check) in [("ready", "health check"), ("test", "tests")] {
+            if !old[key].is_null() && new[key].is_null() {
+                return Some(format!("{} has lost its {check}; restore that", old["name"].as_str()?));
+            }
+        }
+    }
+    None
+}
+
+/// For a failure that does not name its experiment: says so if the likely one now has other hosts.
+pub(super) fn change_of_hosts(failure: &Experiment, gallery: &Gallery) -> Option<String> {
+    let then = failure.program().filter(|program| !hosts_of(program).is_empty())?;
+    let (stem, _) = failure.name.split_once("-seed-")?;
+    let names = [then.name.clone(), format!("{stem}.star"), format!("experiments/{stem}.star")];
+    let mut files = names.iter().filter(|name| Gallery::is_file_name(name)).map(|name| then.folder.join(name));
+    let file = files.find(|file| file.is_file())?;
+    let today = gallery.find(&file.to_string_lossy()).ok().and_then(|today| today.program());
+    let name = file.file_name()?.display();
+    let doubt = format!("{name} now gives other hosts than the saved ones, which were judged; search again");
+    today.is_none_or(|today| hosts_of(&today) != hosts_of(&then)).then_some(doubt)
+}
