@@ -58,6 +58,7 @@ fn an_output_that_is_an_input_is_refused() {
         "lab mine.star --no-open --listen 127.0.0.1:0 --token-file mine.star",
         &format!("store backup --server {closed} shop/cluster.json"),
         &format!("ring backup --server {closed} --token-file token token"),
+        &format!("ring get key --server {closed} -o shop/cluster.json"),
     ] {
         assert_refused(&project, words);
     }

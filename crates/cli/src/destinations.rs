@@ -87,6 +87,9 @@ impl<'a> Destinations<'a> {
 
     pub fn check(&self, context: &Context) -> Result<(), Problem> {
         for (index, output) in self.outputs.iter().enumerate() {
+            if self.command == DOWNLOAD && is_folder_of_server(&output.path) {
+                return Err(Problem::new(format!("{} is the folder of a server", output.words())).next(ADVICE));
+            }
             // A device or a pipe is written through, and loses nothing.
             let Some(target) = target_of(&output.path) else { continue };
             for other in &self.outputs[..index] {
@@ -112,7 +115,13 @@ impl<'a> Destinations<'a> {
                 refuse_if_same(&output.words(), target, &input)?;
             }
         }
-        if self.command == DOWNLOAD || is_earlier_output(target) {
+        if is_earlier_output(target) {
+            return Ok(());
+        }
+        if target.ancestors().any(is_folder_of_server) {
+            return Err(Problem::new(format!("{} would replace a file of a server", output.words())).next(ADVICE));
+        }
+        if self.command == DOWNLOAD {
             return Ok(());
         }
         let gallery = context.gallery.clone().with_folder(&context.folders.experiments);
@@ -121,14 +130,12 @@ impl<'a> Destinations<'a> {
                 refuse_if_same(&output.words(), target, &input)?;
             }
         }
-        let kind = if is_source(&output.path) || is_source(target) {
-            "a program or an input file"
-        } else if target.ancestors().any(is_folder_of_server) && self.command == "backup" {
-            "a file of a server"
-        } else {
-            return Ok(());
-        };
-        Err(Problem::new(format!("{} would replace {kind}", output.words())).next(ADVICE))
+        if is_source(&output.path) || is_source(target) {
+            return Err(
+                Problem::new(format!("{} would replace a program or an input file", output.words())).next(ADVICE)
+            );
+        }
+        Ok(())
     }
 }
 

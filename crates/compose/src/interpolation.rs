@@ -54,8 +54,14 @@ impl<'a> Interpolation<'a> {
         let mut expanded = String::new();
         while let Some((before, after)) = rest.split_once('$') {
             let (value, tail) = match (split_variable(after), after.strip_prefix('{')) {
+                // This is how a password with a dollar sign looks, so the warning must not quote the name.
+                (Some((name, tail)), None) if before.ends_with(char::is_alphanumeric) && lookup(name).is_none() => {
+                    let what = "a $ within a word begins a variable that is not set; write $$ for a dollar sign";
+                    self.notes.add_at(self.file, self.line, what.to_owned());
+                    (String::new(), tail)
+                }
                 (Some((expression, tail)), _) => (self.evaluate(expression, lookup, depth)?, tail),
-                (None, Some(unclosed)) => return Err(self.invalid(unclosed)),
+                (None, Some(_)) => return Err(self.invalid()),
                 (None, None) => ("$".to_owned(), after.strip_prefix('$').unwrap_or(after)),
             };
             self.substituted_bytes += value.len();
@@ -71,7 +77,7 @@ impl<'a> Interpolation<'a> {
 
     /// Evaluates what stands between `${` and `}`.
     fn evaluate(&mut self, expression: &str, lookup: Lookup, depth: usize) -> Result<String> {
-        let (name, modifier) = split_name(expression).ok_or_else(|| self.invalid(expression))?;
+        let (name, modifier) = split_name(expression).ok_or_else(|| self.invalid())?;
         let value = lookup(name);
         if modifier.is_empty() {
             if value.is_none() {
@@ -84,7 +90,7 @@ impl<'a> Interpolation<'a> {
             Some(modifier) => (modifier, value.filter(|value| !value.is_empty())),
             None => (modifier, value),
         };
-        let (operator, operand) = modifier.split_at_checked(1).ok_or_else(|| self.invalid(expression))?;
+        let (operator, operand) = modifier.split_at_checked(1).ok_or_else(|| self.invalid())?;
         match (operator, value) {
             ("-" | "?", Some(value)) => Ok(value),
             ("-", None) | ("+", Some(_)) => self.expand(operand, lookup, depth + 1),
@@ -95,13 +101,17 @@ impl<'a> Interpolation<'a> {
                 let what = format!("the variable {name} needs a value{separator}{reason}");
                 Err(Error::new(self.line, what, "set it in the environment or in .env"))
             }
-            _ => Err(self.invalid(expression)),
+            _ => Err(self.invalid()),
         }
     }
 
-    fn invalid(&self, expression: &str) -> Error {
-        let what = format!("invalid substitution at \"${{{expression:.40}\"");
-        Error::new(self.line, what, "write ${NAME} or ${NAME:-default}, or $$ for a dollar sign")
+    /// The error does not quote the text, which may be part of a password.
+    fn invalid(&self) -> Error {
+        Error::new(
+            self.line,
+            "invalid substitution after a \"${\"",
+            "write ${NAME} or ${NAME:-default}, or $$ for a dollar sign",
+        )
     }
 }
 

@@ -185,3 +185,17 @@ fn a_host_without_an_image_gets_the_key_that_the_receiver_of_its_pack_supplies()
     receiver.write("tls/server.pem", &key("other"));
     receiver.run("run t.pack").expect(1).expect_stdout(&["exited with the code 5"]);
 }
+
+#[test]
+fn a_credential_in_a_mounted_file_of_settings_is_masked_and_not_packed() {
+    let project = Project::with_shell(&[]);
+    let script = "for it in /conf/*; do read line <$$it; echo $$line; done; exit 7";
+    let service = format!("{{image: 'sh:1', volumes: ['./conf:/conf'], command: [sh, -c, 'sleep 1; {script}']}}");
+    project.write("compose.yaml", &format!("services: {{app: {service}}}"));
+    project.write("conf/users.xml", "<user><password>hush-xml</password></user>\n");
+    project.write("conf/init.sql", "CREATE USER app WITH PASSWORD 'hush-sql';\n");
+    project.run("explore compose.yaml --seeds 1..1").expect(1).expect_stdout(&["<password>***</password>"]);
+    assert_clean(&project, "failures");
+    project.run("pack failures/compose-seed-1.star -o t.pack").expect(0).expect_stdout(&["the file conf/init.sql"]);
+    assert!(!unpacked(&project, "t.pack").contains("hush"));
+}

@@ -1,4 +1,4 @@
-//! Recognizes the files that hold credentials, which a pack leaves out.
+//! Recognizes the files that hold credentials, which a pack leaves out, and the credentials in files of settings.
 
 use std::path::Path;
 
@@ -8,16 +8,23 @@ use crate::files;
 
 /// The names of such files, in any folder.
 const NAMES: &str = ".git-credentials .htpasswd .my.cnf .netrc .npmrc .pgpass .pypirc .envrc gshadow shadow \
-    id_dsa id_ecdsa id_ed25519 id_rsa";
+    id_dsa id_ecdsa id_ed25519 id_rsa userlist.txt";
 
 /// The extensions of key stores and of env files.
 const EXTENSIONS: &str = "env jks key keystore keytab p12 pfx";
 
 /// The extensions of files that hold settings and no code. Only in these does a name such as `password` mark a secret.
-const SETTINGS: &str = "cfg cnf conf config ini json pem properties toml txt xml yaml yml";
+const SETTINGS: &str = "cfg cnf conf config ini json pem properties sql toml txt xml yaml yml";
 
 /// Files with these extensions show others what to write.
 const TEMPLATES: &str = "dist example sample template";
+
+/// A larger file is data, and so is a folder with more entries.
+const SETTINGS_BYTES_MAX: u64 = 64 << 10;
+const ENTRIES_MAX: usize = 100;
+
+/// The folders that have no settings of the project's services.
+const NOT_OWN: &str = ".git .venv failures node_modules runs target vendor venv";
 
 impl Secrets {
     /// Whether a file holds a credential. One that `is_own`, and so no part of a system or a library, is also searched
@@ -56,8 +63,28 @@ impl Secrets {
     /// Whether a file of settings has a credential besides the literals, which a pack has anyway.
     fn has_unknown_credential(&self, text: &str) -> bool {
         let is_literal = |value: &str| self.values.values().any(|it| it.written_in.is_some() && it.value == value);
-        let is_comment = |line: &&str| line.trim_start().starts_with(['#', ';']);
-        let settings = String::from_iter(text.split_inclusive('\n').filter(|line| !is_comment(line)));
-        credentials::find(&settings).into_iter().any(|found| !is_literal(&settings[found.range]))
+        credentials_in_settings(text).iter().any(|value| !is_literal(value))
+    }
+}
+
+fn credentials_in_settings(text: &str) -> Vec<String> {
+    let is_comment = |line: &&str| line.trim_start().starts_with(['#', ';']);
+    let settings = String::from_iter(text.split_inclusive('\n').filter(|line| !is_comment(line)));
+    credentials::find(&settings).into_iter().map(|found| settings[found.range].to_owned()).collect()
+}
+
+/// Adds the credentials of a mounted file of settings, or of those in a mounted folder and `depth` levels below it.
+pub(super) fn add_mounted_credentials(path: &Path, depth: u32, found: &mut Vec<String>) {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    if let Ok(entries) = path.read_dir() {
+        let paths = Vec::from_iter(entries.flatten().map(|entry| entry.path()).take(ENTRIES_MAX + 1));
+        for path in paths.iter().filter(|_| depth > 0 && paths.len() <= ENTRIES_MAX && !is_listed(NOT_OWN, &name)) {
+            add_mounted_credentials(path, depth - 1, found);
+        }
+    } else if is_listed(SETTINGS, &path.extension().unwrap_or_default().to_string_lossy())
+        && path.metadata().is_ok_and(|metadata| metadata.len() <= SETTINGS_BYTES_MAX)
+        && let Ok(text) = files::read(path)
+    {
+        found.extend(credentials_in_settings(&text));
     }
 }

@@ -32,7 +32,7 @@ const OTHER_KEYS: &str = "CACHE FOREIGN IDEMPOTENCY PARTITION PRIMARY PUBLIC ROU
 const FLAG_VALUES: &str = "0 1 YES NO TRUE FALSE ON OFF NONE NULL ENABLED DISABLED REQUIRED OPTIONAL TRUST";
 
 /// Each pattern has a credential as its first group, and comes with a name for it.
-const PATTERNS: [(&str, &str); 14] = [
+const PATTERNS: [(&str, &str); 16] = [
     // The user of a URL is a token if it has no password of its own.
     ("token", r#"(?:https?|nats|wss?)://([^\s"'/:@\x1f]+)(?::|:x-oauth-basic)?@"#),
     ("password", r#"://[^\s"'/:\x1f]*:([^\s"'/\x1f]+)@"#),
@@ -50,6 +50,15 @@ const PATTERNS: [(&str, &str); 14] = [
     ),
     ("password", r#"\bsqlcmd\b[^;|&\n]*?[ \x1f]-P[ \x1f]?["']?([^\s"'\x1f]+)"#),
     ("password", r#"\bcurl\b[^;|&\n]*?[ \x1f](?:-[a-zA-Z]*u|--user)[ \x1f]["']?[^\s"':\x1f]*:([^\s"'\x1f]+)"#),
+    // After the user of any client. Numbers are a user's and a group's ids, or a port.
+    (
+        "password",
+        r#"(?:^|[ \x1f])(?:-u|--user(?:name)?)[ =\x1f]["']?[\w.@\x01-]+(?::|[ \x1f]-p[ \x1f]["']?)([0-9]*[^\s"'0-9\x1f][^\s"'\x1f]*)"#,
+    ),
+    (
+        "password",
+        r#"\bmc[ \x1f](?:alias[ \x1f]set|config[ \x1f]host[ \x1f]add)(?:[ \x1f][^\s\x1f]+){3}[ \x1f]["']?([^\s"';\x1f]+)"#,
+    ),
     ("password", r#"(?i)\bidentified\s+(?:with\s+\w+\s+)?by\s+'([^']+)'"#),
     ("token", r#"(?:\bBearer\s+|hooks\.slack\.com/services/|/api/webhooks/|[?&;]sig=)([^\s"'&;\x1f]+)"#),
     (
@@ -139,7 +148,7 @@ pub(super) fn find_in(name: &str, value: &str) -> Vec<Found> {
 
 /// Returns the credentials in a text, in order. They do not overlap.
 pub(super) fn find(text: &str) -> Vec<Found> {
-    static COMPILED: LazyLock<[Regex; 14]> = LazyLock::new(|| PATTERNS.map(|(_, it)| compile(it)));
+    static COMPILED: LazyLock<[Regex; 16]> = LazyLock::new(|| PATTERNS.map(|(_, it)| compile(it)));
     static NAME: LazyLock<Regex> = LazyLock::new(|| compile(r"-{0,2}[A-Za-z][\w.-]*"));
 
     let mut candidates = Vec::new();
@@ -189,6 +198,9 @@ fn assigned_value<'a>(before: &str, name: &str, after: &'a str) -> Option<&'a st
     {
         let is_next_flag = after.starts_with(BETWEEN_WORDS) && value.starts_with('-');
         return if is_next_flag { None } else { Some(until(value, &[BETWEEN_WORDS])) };
+    }
+    if let Some(content) = after.strip_prefix('>').filter(|_| before.ends_with('<')) {
+        return content.split_once("</").map(|(value, _)| value.trim()).filter(|value| !value.contains('<'));
     }
     if let Some(default) = after.strip_prefix(":-") {
         return Some(until(default, &['}']));
@@ -313,6 +325,11 @@ mod tests {
             ("[db]\npassword = hush\n", "hush"),
             ("db:\n  password: hush\n  port: 1\n", "hush"),
             ("CREATE USER app WITH PASSWORD 'hush';", "hush"),
+            ("<db><user>app</user><password>hush</password></db>", "hush"),
+            ("\x1frun\x1f-u\x1fadmin:hush\x1f", "hush"),
+            ("--user elastic:hush", "hush"),
+            ("cqlsh -u cass -p hush db", "hush"),
+            ("mc alias set local http://localhost:9000 minio hush; mc ls", "hush"),
             ("CREATE USER app IDENTIFIED BY 'hush';", "hush"),
         ] {
             assert_eq!(found(text), [credential], "{text}");
@@ -333,6 +350,8 @@ mod tests {
             "token = next(tokens)\nif token == last: key = 3",
             "echo the password is wrong; PASSWORD= run",
             "proxy_pass http://api;",
+            "run --user 1000:1000; memcached -u memcache -p 11211",
+            "<auth><kind>basic</kind></auth> usage: login <password>",
         ] {
             assert_eq!(found(text), [""; 0], "{text}");
         }

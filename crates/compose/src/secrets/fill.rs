@@ -1,12 +1,13 @@
 //! Looks up the values of references when the hosts are about to run, and masks them in all output from then on.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use rumormill_core::secrets::{mask_from_now_on, remembered};
 use serde_json::Value as Json;
 
 use super::copies::Ordinary;
+use super::credential_files::add_mounted_credentials;
 use super::credentials;
 use super::literals::Literals;
 use super::parts::{self, Part};
@@ -51,7 +52,8 @@ pub struct Secret {
 }
 
 /// Replaces each reference in the arguments of `servers(..)` with its value. From now on, this process masks those values,
-/// the contents of the files that are mounted as secrets, and the credentials in `.env`. `folder` is the experiment's.
+/// the contents of the files that are mounted as secrets, and the credentials in `.env` and in mounted settings.
+/// `folder` is the experiment's.
 ///
 /// # Errors
 /// When a value cannot be found. The message names all that are missing.
@@ -78,6 +80,15 @@ pub fn fill(arguments: &mut Json, folder: &Path, sources: &Sources) -> Result<Se
             Some(_) => mask_from_now_on(ordinary.forms_of(&secret.value)),
             None => outside.push(secret.value.clone()),
         }
+    }
+    // A program can print its settings.
+    let mounts = hosts.iter().flat_map(|host| host["mounts"].as_array().into_iter().flatten());
+    let mut in_settings = Vec::new();
+    for source in BTreeSet::from_iter(mounts.filter_map(|mount| mount["source"].as_str())) {
+        add_mounted_credentials(&folder.join(source), 2, &mut in_settings);
+    }
+    for value in in_settings {
+        mask_from_now_on(ordinary.forms_of(&value));
     }
     for value in outside {
         mask_from_now_on(ordinary.forms_of(&value));

@@ -22,6 +22,8 @@ fn variables_are_substituted_in_every_form() {
     assert_values(&[("$SET/${SET}x", "set/setx"), ("$$SET $${SET} $1 $", "$SET ${SET} $1 $")]);
     assert_values(&[("${EMPTY-d}", ""), ("${EMPTY:-d}", "d"), ("${NO-${NO:-$SET}}", "set"), ("${SET:-{a}b}", "set")]);
     assert_values(&[("${EMPTY+r}", "r"), ("${EMPTY:+r}", ""), ("${EMPTY?why}", ""), ("${NO:-010}", "010")]);
+    let notes = host("user: ab$tail")["notes"].to_string();
+    assert!(notes.contains("write $$") && !notes.contains("tail"), "{notes}");
     assert_eq!(host("user: $NO")["notes"], json!(["compose.yaml:4: the variable NO is not set, and counts as empty"]));
 }
 

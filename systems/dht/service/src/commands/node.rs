@@ -239,7 +239,7 @@ fn print_ready(args: &NodeArgs, node: &Node, api: &Api) {
     if node.is_closed() {
         let invite = output::strong("rumormill ring invite");
         output::line(&format!("its ring is closed: its founder and nodes invited as admin admit others with {invite}"));
-    } else {
+    } else if !token::is_exposed(api.address()) {
         let join = format!("rumormill ring node --join {}", api.address());
         output::line(&format!("to join from this machine: {}", output::strong(&join)));
     }
