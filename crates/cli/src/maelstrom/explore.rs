@@ -14,7 +14,6 @@ use rumormill_run::Order;
 use serde_json::json;
 
 use super::args::NodeArgs;
-use crate::args::Seeds;
 use crate::explore::SearchArgs;
 use crate::{CommandResult, Context, Failure};
 

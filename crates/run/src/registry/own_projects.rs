@@ -54,7 +54,7 @@ pub(super) fn program_with(name: &str, source: &str) -> Option<Program> {
 }
 
 /// Whether a file lies in the working directory, in its `failures`, or in the project around it.
-pub(super) fn is_in_current_project(file: &Path) -> bool {
+pub(crate) fn is_in_current_project(file: &Path) -> bool {
     let (Ok(here), Ok(file)) = (Path::new(".").canonicalize(), file.canonicalize()) else { return false };
     let folder = rumormill_fs::parent(&file);
     folder == here || folder == here.join("failures") || project_around(folder) == project_around(&here)
