@@ -1,7 +1,7 @@
 experiment(
     title = "An aiohttp register",
     about = "Clients read and write a register that an unmodified aiohttp service replicates, under random faults.",
-    protocol = python("hosts.py", isolate = True),
+    protocol = python("hosts.py"),
     parameters = [
         count("peers", 3, min = 1, max = 9, help = "Number of replicas"),
         flag("sync_directory", True, help = "A replica syncs its folder after it has renamed its file"),

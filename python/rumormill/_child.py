@@ -7,12 +7,12 @@ import gc
 import io
 import json
 import os
+import re
 import signal
 import socket
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from importlib import import_module
 from pathlib import Path
 from random import Random
 from time import monotonic
@@ -36,6 +36,8 @@ FLUSH_EVERY = 0.001
 
 # Each read allocates this much. From 128 KiB on, the C library would map and unmap memory for every read.
 READ_BYTES = 1 << 16
+
+IMPORT_OF_HOSTS = re.compile(rb"^(from|import) rumormill\.asyncio\b", re.MULTILINE)
 
 
 def parameter(typed: dict[str, Any]) -> Any:
@@ -338,6 +340,18 @@ class Child:
         return describe(error) + (printed and f"\nIt printed: {_printable(printed)}")
 
 
+class HasHosts(BaseException):
+    """Ends the import of a program that has hosts, which must be imported in a confined process."""
+
+
+class HostsDetector:
+    """A finder of modules that notices the import of `Host`."""
+
+    def find_spec(self, name: str, *_: object) -> None:
+        if name == "rumormill.asyncio":
+            raise HasHosts
+
+
 def load_child(target: str, channel: Channel, scratch: str | None) -> Child:
     """Loads the protocol. Only a program that has hosts pays for importing asyncio."""
     if scratch:
@@ -345,23 +359,19 @@ def load_child(target: str, channel: Channel, scratch: str | None) -> Child:
 
         return _isolated.load_child(target, channel, scratch)
     with suppress(OSError):
-        # The file's own imports must already find the simulated clock, because they may keep a reference to it.
-        if b"rumormill.asyncio" in Path(target.partition(":")[0]).read_bytes():
-            import_module("rumormill.asyncio._legacy._child")
+        # What precedes the import in the file is then confined too.
+        if IMPORT_OF_HOSTS.search(Path(target.partition(":")[0]).read_bytes()):
+            raise HasHosts
+    sys.meta_path.insert(0, detector := HostsDetector())
     protocol = load(target)
-    if "rumormill.asyncio" in sys.modules:
-        from rumormill.asyncio._classes import has_hosts
-        from rumormill.asyncio._legacy._child import HostsChild
-
-        if has_hosts(protocol):
-            return HostsChild(protocol, channel)
+    sys.meta_path.remove(detector)
     return Child(protocol, channel)
 
 
 def main(target: str, scratch: str | None = None) -> None:
     """Serves the protocol until the host closes the socket that is the standard input.
 
-    With an empty folder `scratch`, the peers are hosts with processes of their own.
+    With an empty folder `scratch`, the peers may be hosts. Without one, a program that has hosts only says so.
     """
     channel = Channel(socket.socket(fileno=os.dup(0)))
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
@@ -371,6 +381,10 @@ def main(target: str, scratch: str | None = None) -> None:
         child = load_child(target, channel, scratch)
     except Refusal as refusal:
         sys.exit(str(refusal))
+    except HasHosts:
+        channel.unsent.append(encode({"lock_step": 1, "machines": True}))
+        channel.flush()
+        return
     sys.stdout, sys.breakpointhook = child.printed, child.terminal.breakpoint
     # Full collections would walk the states of all peers again and again.
     gc.set_threshold(50_000, 20, 100)

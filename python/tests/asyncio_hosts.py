@@ -1,4 +1,4 @@
-"""Programs for the tests of both modes of asyncio hosts."""
+"""Programs for the tests of asyncio hosts."""
 
 import os
 import sys

@@ -23,7 +23,7 @@ RESTART = 'at("500ms", crash(1)), at("600ms", restart(1)), at("2s", wait())'
 @pytest.fixture
 def experiment(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    return lambda *arguments, **options: write_experiment(*arguments, **options, more=", isolate = True")
+    return write_experiment
 
 
 def test_globals_belong_to_one_life_of_one_host_and_a_module_runs_again_at_each_start(experiment, tmp_path):
@@ -145,7 +145,6 @@ def test_a_store_that_syncs_passes_and_a_missing_fsync_is_explained_and_saved(ex
     with pytest.raises(AssertionError, match=r"(?s)linearizable was violated.*writes .*power") as failure:
         explore(experiment(store.replace("os.fsync(file)", "#"), CRASHES))
     saved = re.search(r'run\("(.*)"\)', str(failure.value))[1]
-    assert "isolate = True" in Path(saved).read_text()
     with pytest.raises(AssertionError, match="linearizable was violated"):
         run(saved)
 
@@ -368,12 +367,38 @@ def test_properties_see_one_host_all_hosts_and_the_past(experiment, check, messa
         ("not hosts[1].task.done()", "holds gets no verdict: it uses a Task"),
         ("not pathlib.Path('leader').exists()", "it calls stat"),
         ("datetime.datetime.now().year > 0", "it calls datetime.now"),
+        ("os.getenv('ROLE') != 'leader'", "it reads os.environ"),
+        ("b'ROLE' not in dict(os.environb)", "it reads os.environ"),
+        ("os.getcwd() != '/host'", "it calls getcwd"),
+        ("threading.active_count() == 1", "it reads the list of threads"),
     ],
 )
 def test_a_property_of_several_hosts_gets_no_verdict_from_what_it_cannot_see(experiment, condition, message):
     source = f"{COUNTER}    @eventually\n    def holds(hosts): return {condition}"
     with pytest.raises(RuntimeError, match=message):
         explore(experiment(source, RESTART))
+
+
+@pytest.mark.parametrize(
+    ("change", "condition", "variable"),
+    [
+        ("shared.leader = 1", "not hasattr(shared, 'leader')", "shared.leader"),
+        ("shared.Log.leader = 1", "not hasattr(shared.Log, 'leader')", "shared.Log.leader"),
+        ("self.log.all().append(1)", "not hosts[1].log.all()", "shared.Log.all"),
+    ],
+)
+def test_a_property_gets_no_verdict_from_an_added_variable_or_a_default_argument(
+    experiment, tmp_path, change, condition, variable
+):
+    (tmp_path / "shared.py").write_text("class Log:\n    def all(self, entries=[]): return entries\n")
+
+    def run_with(statement):
+        source = "import shared\n" + script(f"self.log = shared.Log()\nawait asyncio.sleep(1)\n{statement}")
+        return run(experiment(f"{source}    @eventually\n    def holds(hosts): return {condition}"))
+
+    assert run_with("pass")["outcome"] == "completed"
+    with pytest.raises(RuntimeError, match=f"reads the global variable {variable}"):
+        run_with(change)
 
 
 ELECTION = """
@@ -512,9 +537,68 @@ assert order[9:] == [9, 10, 11], "sockets"
         explore(experiment(source))
 
 
-def test_only_hosts_can_be_isolated(experiment):
-    with pytest.raises(RuntimeError, match=r"isolate = True needs a subclass of rumormill\.asyncio\.Host"):
-        run(experiment("from rumormill import Protocol\nclass Plain(Protocol): pass"))
+def test_isolate_is_still_accepted(experiment):
+    assert run(experiment(script("pass"), more=", isolate = True"))["outcome"] == "completed"
+
+
+def test_hosts_are_isolated_if_another_module_imports_their_class(experiment, tmp_path):
+    file = experiment("starts = []\n" + script("starts.append(1)\nassert len(starts) == 1"), peers=2)
+    (tmp_path / "hosts.py").rename("base.py")
+    (tmp_path / "hosts.py").write_text("from base import Client")
+    assert run(file)["outcome"] == "completed"
+
+
+def test_a_plain_protocol_runs_although_its_file_imports_host(experiment):
+    source = "from rumormill import Protocol\nclass Plain(Protocol):\n    def on_start(self, cx): cx.done()"
+    assert run(experiment(source))["outcome"] == "completed"
+
+
+@pytest.mark.parametrize(
+    ("source", "message"),
+    [
+        ("class A(Host):\n    async def mian(self): pass", "A has no program"),
+        (script("pass") + "    def on_timer(self, cx, timer): pass", "on_timer would never be called"),
+        ("class A(Host):\n    def call(self, f, value): pass", "must be an async def"),
+        (script("pass") + "    inherited_variables = 'PORT'", "inherited_variables must list names"),
+    ],
+)
+def test_a_class_that_would_not_run_is_refused(experiment, source, message):
+    with pytest.raises(RuntimeError, match=message):
+        run(experiment(source))
+
+
+def test_a_disk_can_fail(experiment):
+    source = script('for _ in range(300):\n    open("f", "ab", 0).write(b"x")\n    await asyncio.sleep(0.01)')
+    with pytest.raises(AssertionError, match="No space left on device"):
+        explore(experiment(source, 'at("0s", nemesis("2s"))'), disk_errors=True)
+
+
+@pytest.mark.parametrize(
+    "read",
+    [
+        'os.environ["shop_size".upper()]',
+        'os.getenvb(b"shop_size".upper()).decode()',
+        "settings.SIZE",
+        '[value for name, value in os.environ.items() if name.startswith("SHOP_")][0]',
+    ],
+)
+def test_a_host_does_not_miss_a_variable_that_is_set(experiment, libraries, monkeypatch, read):
+    (libraries / "settings.py").write_text("import os\nSIZE = os.environ.get('SHOP_SIZE')\n")
+    monkeypatch.setenv("SHOP_SIZE", "seven")
+    source = "import settings\n" * ("settings" in read) + script(f"assert len({read}) == 5")
+    with pytest.raises(RuntimeError, match=r'inherited_variables = \["SHOP_SIZE"\]') as refusal:
+        explore(experiment(source))
+    assert "seven" not in str(refusal.value)
+    assert run(experiment(source + '    inherited_variables = ["shop_size".upper()]'))["outcome"] == "completed"
+
+
+def test_unrelated_variables_change_no_run(experiment, monkeypatch):
+    body = 'assert not os.getenv("absent".upper()) and not os.getenv("term".upper())\nprint(dict(os.environ), id([]))'
+    file = experiment(script(body))
+    before = run(file)["digest"]
+    monkeypatch.setenv("UNRELATED", "x" * 999)
+    monkeypatch.setenv("TERM", "xterm")
+    assert run(file)["digest"] == before
 
 
 @pytest.mark.parametrize(

@@ -31,23 +31,17 @@ fn explore(handler: &str) -> CommandOutput {
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #[test]
-fn a_bare_asyncio_file_shares_its_globals_unless_it_is_isolated() {
+fn the_hosts_of_a_bare_asyncio_file_have_their_own_globals() {
     let folder = folder();
     let source = "import asyncio\nfrom rumormill.asyncio import Host\nSTARTED = []\n\nclass Node(Host):\n    \
         async def main(self):\n        STARTED.append(self.me)\n        await asyncio.sleep(1)\n        \
         assert len(STARTED) > 1, 'alone'\n";
     std::fs::write(folder.path().join("hosts.py"), source).unwrap();
-    let shared = run(folder.path(), ["run", "hosts.py", "--nemesis=0s"]).expect(0);
-    assert!(shared.err.contains("a verdict can be wrong") && shared.err.contains("--isolate"), "{shared:#?}");
-    assert!(!shared.out.contains("0 of 0"), "{shared:#?}");
-    for command in ["run", "explore"] {
-        let isolated = run(folder.path(), [command, "hosts.py", "--nemesis=0s", "--isolate"]).expect(1);
-        assert!(!isolated.err.contains("share their globals"), "{isolated:#?}");
-    }
+    run(folder.path(), ["explore", "hosts.py", "--nemesis=0s"]).expect(1);
+    // Earlier releases needed the option.
     run(folder.path(), ["run", "hosts.py", "--nemesis=0s", "--isolate", "--record=isolated"]).expect(1);
     let replay = run(folder.path(), ["replay", "latest", "--runs=isolated", "--experiments=hosts.py"]);
     replay.expect(0).expect_stdout(&["identical"]);
-    // What the search has saved needs no option.
     for file in ["failures/hosts-seed-1.star", "failures/hosts-seed-1.json"] {
         let replay = run(folder.path(), ["run", file]).expect(1);
         assert!(format!("{replay:?}").contains("alone"), "{replay:#?}");

@@ -128,3 +128,12 @@ fn a_corpus_opens_and_all_its_runs_are_repeated() {
     let found = run(directory.path(), ["explore", "raft", "--seeds", "1..7", "--corpus", ".", "--json"]);
     assert_eq!(found.expect(0).json()["summary"]["branches"], 6);
 }
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn a_failure_that_needed_shared_globals_runs_isolated_and_is_not_called_fixed() {
+    let directory = fixture::unpack("asyncio-shared.tar.gz");
+    run(directory.path(), ["run", "failures/hosts-seed-1.star", "--no-record"]).expect(0);
+    let verdict = run(directory.path(), ["verify", "failures"]).expect(3);
+    verdict.expect_stdout(&["cannot tell", "shared their globals"]);
+}

@@ -19,8 +19,6 @@ mod fields;
 mod fixture;
 mod functions;
 mod json;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod kernel;
 mod lock_step;
 mod routes;
 mod runs;

@@ -67,7 +67,7 @@ pub fn lock_step(defect: Defect) -> (i32, String) {
 
 pub fn asyncio(defect: Defect) -> (i32, String) {
     let faults = FAULTS.replace("'100ms'", "'100ms', peers = 2");
-    simulated(defect, 2, &format!("python({:?}, isolate = True)", program("hosts.py") + ":Both"), &faults, RUN)
+    simulated(defect, 2, &format!("python({:?})", program("hosts.py") + ":Both"), &faults, RUN)
 }
 
 /// Returns a command whose exit code says nothing about the program's.

@@ -16,15 +16,6 @@ const SIM: &str = "
     explain shrinker verification exhaustive
     pipeline lock_step testing";
 
-/// The files that choose between a deprecated mode and today's.
-const DOORS_TO_LEGACY: [&str; 5] = [
-    "crates/programs/src/lock_step/remote.rs",
-    "crates/tokio/src/lib.rs",
-    "crates/tokio/src/replay.rs",
-    "crates/tokio/src/sys/entry.rs",
-    "python/rumormill/_child.py",
-];
-
 fn code_of(file: impl AsRef<Path>) -> String {
     product_code(&text(file.as_ref())).into_iter().map(|(_, line)| format!("{line}\n")).collect()
 }
@@ -81,15 +72,6 @@ fn imports_within_sim_run_one_way() {
         upwards.extend(later.map(|imported| format!("{} imports {imported}", file.display())));
     }
     assert_eq!(upwards, [""; 0]);
-}
-
-#[test]
-fn only_the_choice_of_a_mode_imports_a_legacy_folder() {
-    let imports = |line: &str| line.contains("legacy::") || line.contains("import") && line.contains("_legacy");
-    let mut importers = sources_with(|code| code.lines().any(imports));
-    // A template for new projects uses the module `legacy` of hyper.
-    importers.retain(|file| !file.contains("legacy") && !file.starts_with("crates/cli/src/new/"));
-    assert_eq!(importers, DOORS_TO_LEGACY);
 }
 
 #[test]

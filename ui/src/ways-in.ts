@@ -10,7 +10,7 @@ export const WAYS_IN: readonly WayIn[] = [
   { subject: "a server", command: "rumormill new my-db --server" },
   { subject: "a Compose file", command: "rumormill explore compose.yaml" },
   { subject: "a tokio service", command: "rumormill new register --tokio" },
-  { subject: "an asyncio service", command: "rumormill explore service.py --isolate" },
+  { subject: "an asyncio service", command: "rumormill explore service.py" },
   { subject: "a protocol in Rust", command: "rumormill new gossip" },
   { subject: "a protocol in Python", command: "rumormill new gossip --python" },
   { subject: "a Maelstrom node", command: "rumormill maelstrom explore -w echo --bin ./node" },

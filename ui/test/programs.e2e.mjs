@@ -96,7 +96,7 @@ async function hosts(lab) {
   writeFileSync(join(experiments, "shop.py"), HOSTS);
   const rest =
     'parameters = [count("peers", 2)], topology = full(), check = ["no_task_has_failed"]';
-  const protocol = 'python("shop.py", isolate = True)';
+  const protocol = 'python("shop.py")';
   addExperiment("shop", `experiment(title = "Shop", protocol = ${protocol}, ${rest})`);
   const args = ["run", join(experiments, "shop.star"), "--json", "--runs", runs];
   const run = basename(JSON.parse((await command(...args).catch((error) => error)).stdout).run);

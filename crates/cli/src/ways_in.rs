@@ -27,7 +27,7 @@ pub(crate) const WAYS_IN: [WayIn; 8] = [
     },
     WayIn {
         subject: "an asyncio service",
-        command: "rumormill explore service.py --isolate",
+        command: "rumormill explore service.py",
         needs: &[Architecture, Kernel, Tracing, Python],
     },
     WayIn { subject: "a protocol in Rust", command: "rumormill new gossip", needs: &[Rust] },

@@ -187,6 +187,14 @@ impl Host for PrefixedHost<'_> {
         self.host.delay_stop();
     }
 
+    fn delay_end(&self) {
+        self.host.delay_end();
+    }
+
+    fn is_past_end(&self) -> bool {
+        self.host.is_past_end()
+    }
+
     fn is_server(&self) -> bool {
         self.host.is_server()
     }

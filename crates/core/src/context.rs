@@ -211,6 +211,19 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.host.delay_stop();
     }
 
+    /// Keeps a simulation from ending for a moment, since this peer is in the middle of something that may fail it.
+    #[doc(hidden)]
+    pub fn delay_end(&mut self) {
+        self.host.delay_end();
+    }
+
+    /// Whether the simulation would be over without [`Context::delay_end`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_past_end(&self) -> bool {
+        self.host.is_past_end()
+    }
+
     /// Quarantines a record that cannot be decoded, by moving it under the prefix [`SET_ASIDE`].
     pub fn set_aside(&mut self, key: &[u8]) {
         if let Some(value) = self.stored(key) {

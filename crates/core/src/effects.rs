@@ -189,6 +189,16 @@ pub trait Host {
     #[doc(hidden)]
     fn delay_stop(&self) {}
 
+    /// See [`Context::delay_end`](crate::Context::delay_end).
+    #[doc(hidden)]
+    fn delay_end(&self) {}
+
+    /// See [`Context::is_past_end`](crate::Context::is_past_end).
+    #[doc(hidden)]
+    fn is_past_end(&self) -> bool {
+        false
+    }
+
     /// Returns whether this is a real server: a standalone node, as opposed to a peer of a test or an experiment.
     fn is_server(&self) -> bool {
         false

@@ -182,7 +182,7 @@ impl Gallery {
             return compose::experiment(Path::new(name), &self.compose);
         }
         if let Some((path, class)) = generated::python_target(name) {
-            return generated::python(path, class, false);
+            return generated::python(path, class);
         }
         let names: Vec<String> = self.names();
         let known = names.iter().map(String::as_str);

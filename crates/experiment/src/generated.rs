@@ -17,7 +17,7 @@ pub(crate) fn python_target(name: &str) -> Option<(&Path, &str)> {
 }
 
 /// Generates the default experiment for a protocol written in Python.
-pub(crate) fn python(path: &Path, class: &str, isolate: bool) -> Result<Experiment, Problem> {
+pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
     let code = read_text(path, 16)?;
     let target = quote(&format!("{}{class}", resolved(path).file_name().unwrap_or_default().display()));
     let lines = code.lines().filter_map(|line| line.split('#').next());
@@ -27,10 +27,9 @@ pub(crate) fn python(path: &Path, class: &str, isolate: bool) -> Result<Experime
     } else {
         r#"time_limit("15s")"#
     };
-    let arguments = if isolate { ", isolate = True" } else { "" };
-    // Released programs may rely on shared globals, so that mode stays the default.
+    // Earlier releases needed `--isolate`, and their saved failures have the parameter.
     let option = if code.contains("asyncio") {
-        "\n        flag(\"isolate\", False, help = \"Whether each asyncio Host is a process with its own globals\"),"
+        "\n        flag(\"isolate\", True, help = \"Has no effect: each asyncio Host is a process with its own globals\"),"
     } else {
         ""
     };
@@ -38,7 +37,7 @@ pub(crate) fn python(path: &Path, class: &str, isolate: bool) -> Result<Experime
         r#"experiment(
     title = {target},
     about = "The protocol under random faults.",
-    protocol = python({target}{arguments}),
+    protocol = python({target}),
     parameters = [
         count("peers", 3, help = "Number of peers"),
         count("clients", 4, max = 100, help = "Number of clients; 0 for a protocol without a workload"),
@@ -71,37 +70,6 @@ pub(crate) fn python(path: &Path, class: &str, isolate: bool) -> Result<Experime
 }
 
 impl Experiment {
-    /// Gives the hosts of a bare Python file processes of their own, if the values of its parameters ask for that.
-    ///
-    /// # Errors
-    /// When the file can no longer be read.
-    pub fn isolated_if_asked(self, values: &Values) -> Result<Self, Problem> {
-        self.isolated_if(|bare| {
-            bare.resolve(values).is_ok_and(|setup| setup.parameters.flag(Program::ISOLATE) == Ok(true))
-        })
-    }
-
-    /// The same, if they had them in the recorded run with this source.
-    ///
-    /// # Errors
-    /// When the file can no longer be read.
-    pub fn isolated_as_in(self, source: &str) -> Result<Self, Problem> {
-        self.isolated_if(|_| {
-            Program::named_by(source).is_some_and(|program| program.arguments.contains_key(Program::ISOLATE))
-        })
-    }
-
-    fn isolated_if(self, is_asked: impl FnOnce(&Self) -> bool) -> Result<Self, Problem> {
-        if self.is_python_default()
-            && is_asked(&self)
-            && let (Some(path), Some(program)) = (&self.path, self.program())
-            && let Some((_, class)) = python_target(&program.command.concat())
-        {
-            return python(path, class, true);
-        }
-        Ok(self)
-    }
-
     /// Whether this experiment was generated as the default for a Python protocol file.
     #[must_use]
     pub fn is_python_default(&self) -> bool {

@@ -45,7 +45,7 @@ pub enum ProgramKind {
 }
 
 impl Program {
-    /// The argument of `python(..)` that gives each host a process of its own.
+    /// The argument of `python(..)` that says that the program has asyncio hosts. Earlier releases needed it.
     pub const ISOLATE: &str = "isolate";
 
     /// The argument of `program(..)` that names the Python function to call.

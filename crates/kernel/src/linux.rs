@@ -47,10 +47,9 @@ use crate::fs::{Contents, FileSystem, Node};
 use crate::net::Network;
 pub use boot::{DISK_BYTES, HOME, InitialFile, JOB_STREAMS, MachineSpec, Remains, Tenant};
 pub use container::{Container, Isolation};
-pub use file::DESCRIPTORS_PER_HOST;
 pub use guest::{
-    Call, ClockPage, Completion, Executable, Guest, Handler, Layout, MapRequest, NewThread, SharedMemory, Source,
-    Spawn, Step, Stop, Tracer,
+    Call, ClockPage, Completion, Executable, Guest, Handler, Layout, MapRequest, SharedMemory, Source, Spawn, Step,
+    Stop, Tracer,
 };
 pub use process::capabilities::Privileges;
 pub use process::{Exit, Heritage, INIT, Pid, Tid};

@@ -14,8 +14,6 @@ mod extensions;
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), path = "lock_step/no_hosted.rs")]
 mod hosted;
 mod interleave;
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), path = "lock_step/legacy/absent.rs")]
-mod legacy;
 pub(crate) mod packets;
 mod properties;
 mod remote;
@@ -63,8 +61,10 @@ pub struct ChildPool {
     timeout: Arc<AtomicU64>,
     /// The child processes. A child is idle if this list holds the only reference to it.
     pool: Mutex<Vec<Shared>>,
-    /// If the peers have processes of their own, what runs them, and what removes the folder that the children may change.
-    supervisors: Option<(hosted::Supervisors, Watchdog)>,
+    /// What runs the peers, if they are hosts.
+    supervisors: Option<hosted::Supervisors>,
+    /// What removes the folder that confined children may change.
+    _scratch: Option<Watchdog>,
 }
 
 impl ChildPool {
@@ -73,18 +73,30 @@ impl ChildPool {
     /// # Errors
     /// When the program cannot start, exits, or does not speak the protocol. The error includes its last output.
     pub fn start(invocation: Invocation, timeout: Duration) -> Result<Arc<Self>, String> {
-        Self::open(invocation, timeout).map(Arc::new)
+        let pool = Self::open(invocation, timeout)?;
+        if pool.extensions.machines {
+            return Err("the program has asyncio hosts; name it with python(..) in the experiment".into());
+        }
+        Ok(Arc::new(pool))
     }
 
-    /// Like [`ChildPool::start`], for a [Python program](crate::python::invocation) whose hosts get processes of their own.
+    /// Like [`ChildPool::start`], for a [Python program](crate::python::invocation). If it has hosts, each life of each
+    /// is a process of its own, and the children are confined. Unless `expects_hosts`, a first child finds that out.
     ///
     /// # Errors
-    /// Also when the program has no hosts.
-    pub fn start_isolated(
+    /// Those of [`ChildPool::start`].
+    pub fn start_python(
         mut invocation: Invocation,
         timeout: Duration,
         snapshot_memory: usize,
+        expects_hosts: bool,
     ) -> Result<Arc<Self>, String> {
+        if !expects_hosts {
+            let pool = Self::open(invocation.clone(), timeout)?;
+            if !pool.extensions.machines {
+                return Ok(Arc::new(pool));
+            }
+        }
         // The name of the folder has a fixed length, since programs see it.
         let folder = rumormill_fs::temporary::folder_in(&std::env::temp_dir(), ".tmp");
         let folder = folder.map_err(|error| format!("cannot create a temporary folder: {error}"))?;
@@ -92,9 +104,9 @@ impl ChildPool {
         let scratch = Watchdog::new(&["rm", "-rf", "--", &folder]).map_err(|error| error.to_string())?;
         invocation.command.push(folder);
         let host = Self::open(invocation, timeout)?;
-        let program = host.extensions.hosted.as_ref().ok_or("the program has no hosts")?;
-        let supervisors = Some((hosted::Supervisors::new(program, timeout, snapshot_memory), scratch));
-        Ok(Arc::new(Self { supervisors, ..host }))
+        let program = host.extensions.hosted.as_ref();
+        let supervisors = program.map(|program| hosted::Supervisors::new(program, timeout, snapshot_memory));
+        Ok(Arc::new(Self { supervisors, _scratch: Some(scratch), ..host }))
     }
 
     fn open(invocation: Invocation, timeout: Duration) -> Result<Self, String> {
@@ -118,6 +130,7 @@ impl ChildPool {
             timeout,
             pool,
             supervisors: None,
+            _scratch: None,
         })
     }
 
@@ -136,19 +149,13 @@ impl ChildPool {
     /// Whether the peers are processes on simulated machines.
     #[must_use]
     pub fn has_machines(&self) -> bool {
-        self.extensions.machines
-    }
-
-    /// Whether each life of each peer is a process of its own.
-    #[must_use]
-    pub fn is_isolated(&self) -> bool {
         self.supervisors.is_some()
     }
 
     /// Says which of those processes have had to run again, because a snapshot was impossible, and why.
     #[must_use]
     pub fn snapshot_obstacles(&self) -> Vec<String> {
-        self.supervisors.iter().flat_map(|(supervisors, _)| supervisors.snapshot_obstacles()).collect()
+        self.supervisors.iter().flat_map(hosted::Supervisors::snapshot_obstacles).collect()
     }
 
     /// Whether the program has said that it handles the calls of clients.

@@ -12,7 +12,7 @@ pub use rumormill_supervisor::python::select;
 
 /// The Python SDK's modules, which are embedded. A child loads this copy, so it needs no installed package
 /// and its SDK version always matches the host's.
-const MODULES: [(&str, &str); 38] = [
+const MODULES: [(&str, &str); 32] = [
     ("rumormill._codec", include_str!("../python/_codec.py")),
     ("rumormill", include_str!("../python/__init__.py")),
     ("rumormill._lint", include_str!("../python/_lint.py")),
@@ -37,6 +37,7 @@ const MODULES: [(&str, &str); 38] = [
     ("rumormill.asyncio", include_str!("../python/asyncio/__init__.py")),
     ("rumormill.asyncio._classes", include_str!("../python/asyncio/_classes.py")),
     ("rumormill.asyncio._confine", include_str!("../python/asyncio/_confine.py")),
+    ("rumormill.asyncio._environment", include_str!("../python/asyncio/_environment.py")),
     ("rumormill.asyncio._harness", include_str!("../python/asyncio/_harness.py")),
     ("rumormill.asyncio._imports", include_str!("../python/asyncio/_imports.py")),
     ("rumormill.asyncio._isolated", include_str!("../python/asyncio/_isolated.py")),
@@ -47,13 +48,6 @@ const MODULES: [(&str, &str); 38] = [
     ("rumormill.asyncio._states", include_str!("../python/asyncio/_states.py")),
     ("rumormill.asyncio._tasks", include_str!("../python/asyncio/_tasks.py")),
     ("rumormill.asyncio._variables", include_str!("../python/asyncio/_variables.py")),
-    ("rumormill.asyncio._legacy", include_str!("../python/asyncio/_legacy/__init__.py")),
-    ("rumormill.asyncio._legacy._child", include_str!("../python/asyncio/_legacy/_child.py")),
-    ("rumormill.asyncio._legacy._files", include_str!("../python/asyncio/_legacy/_files.py")),
-    ("rumormill.asyncio._legacy._loop", include_str!("../python/asyncio/_legacy/_loop.py")),
-    ("rumormill.asyncio._legacy._machine", include_str!("../python/asyncio/_legacy/_machine.py")),
-    ("rumormill.asyncio._legacy._patches", include_str!("../python/asyncio/_legacy/_patches.py")),
-    ("rumormill.asyncio._legacy._sockets", include_str!("../python/asyncio/_legacy/_sockets.py")),
 ];
 
 const BOOTSTRAP: &str = "\

@@ -112,6 +112,9 @@ pub struct Found {
     pub snapshot_obstacles: Vec<String>,
 }
 
+const RACES_WITHOUT_KEYS: &str =
+    "races between system calls, since this machine has no protection keys (pku in /proc/cpuinfo)";
+
 fn has_no_code(code: &CodeReached) -> bool {
     *code == CodeReached::default()
 }
@@ -222,8 +225,8 @@ impl Prepared {
         next: &str,
     ) -> Option<PathBuf> {
         let program = self.protocol.program()?;
-        let is_isolated = program.arguments.contains_key(rumormill_experiment::Program::ISOLATE);
-        (is_isolated || matches!(program.kind, ProgramKind::Servers | ProgramKind::Maelstrom)).then_some(())?;
+        let has_hosts = program.kind == ProgramKind::Python && self.protocol.may_have_machines();
+        (has_hosts || matches!(program.kind, ProgramKind::Servers | ProgramKind::Maelstrom)).then_some(())?;
         let (json, ends) = (self.subject().ok()?.case_of(settings, report), ending_of(report));
         let file = self.save_run(&Run { json: &json, ends: &ends, explanation: &[], is_unshrunk: true }, folder);
         let place = match &file {
@@ -416,7 +419,7 @@ impl Workbench {
         }
         let mut further = further.into_iter();
         let failure = failure.or_else(|| nondeterminism.is_none().then(|| further.next())?);
-        let (summary, mut inconclusive) = (findings.summary, findings.inconclusive);
+        let (mut summary, mut inconclusive) = (findings.summary, findings.inconclusive);
         if failure.is_none() && nondeterminism.is_none() && !findings.is_cancelled {
             inconclusive = inconclusive.or_else(|| prepared.lack_of_checks(&summary, findings.table.as_ref()));
         }
@@ -432,6 +435,7 @@ impl Workbench {
             prepared.save_run(&Run { json: &json, ends, explanation: &[], is_unshrunk: false }, search.folder)
         });
         let storm = storm.and_then(|file| file.inspect_err(|problem| unsaved = Some(problem.to_string())).ok());
+        summary.hidden_races = (!prepared.protocol.hides_breakpoints()).then_some(RACES_WITHOUT_KEYS);
         Ok(Found {
             table: findings.table,
             basis: if has_passed && !findings.is_cancelled { prepared.basis.clone() } else { Vec::new() },
@@ -461,7 +465,7 @@ impl Workbench {
         if order.mode != Mode::Sim {
             return Err(Problem::field("as", "only simulations can be explored").into());
         }
-        let experiment = self.gallery.find(&order.experiment)?.isolated_if_asked(&order.values)?;
+        let experiment = self.gallery.find(&order.experiment)?;
         check_mode(&experiment, order)?;
         let protocol = self.registry.protocol_of(&experiment)?;
         let resolve = |values| {

@@ -134,7 +134,6 @@ impl Resolved {
         order: Order,
         registry: &Registry,
     ) -> Result<Self, Problems> {
-        let experiment = experiment.isolated_if_asked(&order.values)?;
         check_mode(&experiment, &order)?;
         let protocol = registry.protocol_of(&experiment)?;
         Self::with_protocol(experiment, saved, order, registry, &*protocol)

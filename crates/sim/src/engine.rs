@@ -69,6 +69,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
             situation: settings.plan.situation(settings.seed),
             has_final_reads: settings.plan.final_reads().is_some(),
             time_limit: rumormill_core::time::nanos(settings.time_limit),
+            stop: settings.stop,
             conditions: settings.plan.network.conditions,
             check_codec: settings.check_codec,
             keys: Keys::new(settings.seed, settings.peers),
@@ -429,11 +430,21 @@ pub(crate) struct ShardStatus {
     waits: bool,
     /// The time until which the run may go on despite its time limit.
     overtime: u64,
+    /// The time until which it goes on in any case, while it has events.
+    delayed_end: u64,
     /// The time of a property violation.
     violated: Option<u64>,
 }
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
+    /// Whether a run of one shard would have ended before this time, if no peer had delayed its end.
+    #[cold]
+    pub(crate) fn would_be_over(&self, time: u64) -> bool {
+        let ShardStatus { done, expected, waits, overtime, .. } = self.shard_status();
+        let has_met_targets = self.shared.stop == crate::StopRule::TargetsMet && done == expected && !waits;
+        has_met_targets || time > self.shared.time_limit.max(overtime)
+    }
+
     pub(crate) fn shard_status(&self) -> ShardStatus {
         let sent = self.outgoing.iter().flatten().map(|(time, _)| time >> BUCKET_BITS).min();
         let waits = self.waits > 0 || self.director.as_ref().is_some_and(|director| director.is_busy());
@@ -447,6 +458,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             failed: self.failure.is_some(),
             waits: waits || self.stopping > 0,
             overtime: if is_open_ended { u64::MAX >> 1 } else { self.overran_to },
+            delayed_end: self.delayed_end.get(),
             violated: self.monitor.as_ref().and_then(|monitor| monitor.violated_at()),
         }
     }

@@ -29,7 +29,7 @@ impl Search<'_> {
         if let Some(Failed::Invalid { seed, .. }) = part.failure
             && guidance.has_breakpoints()
         {
-            Worker { search: self, is_over: &|| self.is_cancelled(), fork: None }.run_here(&Job::Audit(seed));
+            Worker { search: self, is_over: &|| self.is_cancelled() }.run_here(&Job::Audit(seed));
         }
         let findings = conclude(part);
         // A program is never blamed for what the breakpoints in its code may have caused.

@@ -37,7 +37,6 @@ mod counterexample;
 mod events;
 pub(crate) mod gravity;
 mod growth;
-mod isolation;
 pub(crate) mod jobs;
 mod kept;
 mod ledger;
@@ -60,7 +59,6 @@ pub use code::{CodeReached, FileReached};
 pub use counterexample::{Counterexample, Tally};
 pub use growth::{Curve, Growth};
 #[doc(hidden)]
-pub use isolation::Fork;
 #[doc(hidden)]
 pub use kept::check_corpus;
 #[doc(hidden)]

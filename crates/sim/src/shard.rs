@@ -65,6 +65,7 @@ pub(crate) struct Shared {
     pub(crate) situation: Situation,
     pub(crate) has_final_reads: bool,
     pub(crate) time_limit: u64,
+    pub(crate) stop: crate::StopRule,
     /// The conditions of links without faults.
     pub(crate) conditions: Conditions,
     pub(crate) check_codec: bool,
@@ -140,6 +141,8 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     /// The number of peers that have delayed their graceful stop, and whether the current handler has.
     pub(crate) stopping: u32,
     delays_stop: std::cell::Cell<bool>,
+    /// The time until which a peer has [delayed the end](rumormill_core::Context::delay_end) of the run.
+    pub(crate) delayed_end: std::cell::Cell<u64>,
     /// The last time at which final reads or a graceful stop ended. They may outlast the time limit.
     pub(crate) overran_to: u64,
     /// See [`Fault::EventLimit`].
@@ -250,6 +253,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             waits: 0,
             stopping: 0,
             delays_stop: false.into(),
+            delayed_end: 0.into(),
             overran_to: 0,
             event_limit: u64::MAX,
             director: None,
@@ -327,6 +331,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             waits: self.waits,
             stopping: self.stopping,
             delays_stop: false.into(),
+            delayed_end: self.delayed_end.clone(),
             overran_to: self.overran_to,
             event_limit: self.event_limit,
             director: self.director.as_deref().map(Steering::duplicate),

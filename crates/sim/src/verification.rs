@@ -62,6 +62,9 @@ pub struct Verification {
     pub has_new_faults: bool,
     /// How many neighbours failed when the failure was saved, and how many ran.
     pub saved_rate: Option<(u32, u32)>,
+    /// Whether the failure was found while its hosts shared a process.
+    #[serde(skip)]
+    had_shared_globals: bool,
     /// The run that fails.
     #[serde(skip)]
     pub counterexample: Option<Box<Counterexample>>,
@@ -135,6 +138,7 @@ impl Subject {
             seeds: 0,
             has_new_faults: false,
             saved_rate,
+            had_shared_globals: case.is_some_and(|case| case.had_shared_globals(self)),
             counterexample: None,
         };
         let Some((report, today)) = Neighbourhood::listen(self, settings, &|| (goal.is_over)(0, needed))? else {
@@ -189,7 +193,7 @@ impl Subject {
             }
         }
         result.confidence = rate.map_or(0.0, |rate| confidence(rate, result.passes));
-        if rate.is_some() && result.passes >= needed {
+        if rate.is_some() && result.passes >= needed && !result.had_shared_globals {
             result.status = Status::Fixed;
         }
         Ok(result)
@@ -200,7 +204,7 @@ impl Verification {
     /// Whether more time would give a verdict.
     #[must_use]
     pub fn is_short_of_time(&self) -> bool {
-        let has_rate = self.saved_rate.is_some_and(|(failures, _)| failures > 0);
+        let has_rate = self.saved_rate.is_some_and(|(failures, _)| failures > 0) && !self.had_shared_globals;
         self.status == Status::CannotTell && (self.runs == 0 || has_rate && 2 * self.passes >= self.runs)
     }
 }
@@ -228,6 +232,9 @@ impl fmt::Display for Verification {
             Status::Fixed => {
                 write!(f, "fixed, with {percent} % confidence: {passed}; with the bug, {failures} of {tried} failed")
             }
+            Status::CannotTell if self.had_shared_globals => f.write_str(
+                "cannot tell: it failed while the hosts shared their globals, and now each has its own; search again",
+            ),
             Status::CannotTell if runs == 0 => {
                 f.write_str("cannot tell: the time was up before any other timing was tried")
             }

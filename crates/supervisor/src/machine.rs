@@ -403,6 +403,7 @@ impl Machine {
         }
         outcome.shared_ports = kernel.shared_ports();
         outcome.is_busy = kernel.is_busy();
+        outcome.oldest_loop = program.oldest_loop(kernel);
         outcome.may_leave_remains = kernel.may_leave_remains();
         outcome.safeguards = kernel.take_safeguards();
         outcome.effects = kernel.take_effects();

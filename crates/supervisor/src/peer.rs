@@ -61,6 +61,8 @@ pub struct Supervised {
     calls: u64,
     /// Their number in this life.
     steps: u64,
+    /// A loop that has begun before this step delays the end of the run.
+    awaits_loops_before: u64,
     /// The uncommon [code](crate::code_coverage) that its latest turn has reached.
     reached: Vec<u64>,
 
@@ -114,6 +116,7 @@ impl Supervised {
             driver: Driver::default(),
             calls: 0,
             steps: 0,
+            awaits_loops_before: 0,
             reached: Vec::new(),
             tail: Tail::default(),
             error: None,

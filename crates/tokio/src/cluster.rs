@@ -18,9 +18,9 @@ use rumormill_sim::Settings;
 use serde::de::DeserializeOwned;
 use tracing_core::LevelFilter;
 
-use crate::guest::{self, Service, ask};
+use crate::hosted::{self, Service, ask};
 use crate::runtime::{self, Tasks};
-use crate::{Host, Result, Setup};
+use crate::{Host, Result, Setup, switch_points};
 
 /// The maximum number of hosts and clients.
 const HOSTS_MAX: usize = 250;
@@ -170,7 +170,7 @@ impl Cluster {
         self.hosts.push(Program {
             name: name.into(),
             role,
-            main: Box::new(main),
+            main: Box::new(switch_points::inlined_if_optimized(main)),
             arguments,
             variables,
             restart,
@@ -219,7 +219,7 @@ impl Cluster {
             let functions = Arc::clone(&functions);
             let serve = async move || {
                 let (sender, mut calls) = tokio::sync::mpsc::unbounded_channel();
-                std::thread::spawn(move || while sender.send(guest::next_call()).is_ok() {});
+                std::thread::spawn(move || while sender.send(hosted::next_order()).is_ok() {});
                 let client = Rc::new(functions.0());
                 while let Some(Call { id, operation }) = calls.recv().await.and_then(|text| Call::<W>::parse(&text)) {
                     let (functions, client) = (Arc::clone(&functions), Rc::clone(&client));

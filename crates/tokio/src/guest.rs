@@ -1,71 +1,22 @@
-//! The code that runs on a host's threads: its entry point, and what it can ask of the simulator.
+//! The code that runs on a host's threads: what it publishes, logs and fails with.
 
 use std::fmt::{Debug, Write};
 use std::hash::{BuildHasher, RandomState};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::OnceLock;
 
 use rumormill_assert::Event;
-use rumormill_kernel::net::address_of;
 use serde::Serialize;
 use tracing_core::{Dispatch, Field, Level, LevelFilter, Metadata, span};
 
+use crate::Cluster;
 use crate::cluster::{Program, Role};
-use crate::{Cluster, hosted};
+use crate::hosted::{self, Service, ask};
 
 /// The cluster, in a process that runs hosts.
 pub(crate) static CLUSTER: OnceLock<Cluster> = OnceLock::new();
 
-/// What this process runs, if it is a host of its own.
+/// What this process runs, if it is a host.
 pub(crate) static HOST: OnceLock<&Program> = OnceLock::new();
-
-/// A request that is no system call. It borrows, so that memory is freed on the heap that it came from.
-pub(crate) enum Service<'a> {
-    Note(&'a str),
-    Reach(&'static str),
-    FaultPoint(&'a str),
-    Publish(&'a str),
-    /// Waits for a client's next call, and copies as much of its text as fits. The result is its length.
-    NextCall(&'a mut [u8]),
-    Complete(u64, &'a str),
-    /// Ends a call whose outcome is unknown, with the error.
-    GiveUp(u64, &'a str),
-    Done,
-    /// These two never return.
-    Fail(&'a str),
-    Violate {
-        location: &'a str,
-        why: &'a str,
-    },
-}
-
-/// How the code of a host reaches the simulator.
-pub(crate) struct Link {
-    /// Whether the calling thread belongs to a host.
-    pub is_host: fn() -> bool,
-    pub ask: fn(Service<'_>) -> i64,
-    pub next_call: fn() -> String,
-}
-
-/// Replaces the link of a supervised host.
-pub(crate) static LINK: OnceLock<Link> = OnceLock::new();
-
-fn link() -> Option<&'static Link> {
-    const SUPERVISED: Link = Link { is_host: hosted::is_host, ask: hosted::ask, next_call: hosted::next_order };
-    let link = LINK.get().unwrap_or(&SUPERVISED);
-    (link.is_host)().then_some(link)
-}
-
-pub(crate) fn ask(service: Service<'_>) -> i64 {
-    link().map_or(0, |link| (link.ask)(service))
-}
-
-/// The main thread of the host with this index.
-pub(crate) fn main(index: usize) {
-    if let Some(Err(error)) = CLUSTER.get().map(|cluster| (cluster.hosts[index].main)()) {
-        fail(&*error);
-    }
-}
 
 pub(crate) fn fail(error: &dyn std::error::Error) {
     let causes = std::iter::successors(Some(error), |error| error.source()).map(ToString::to_string);
@@ -87,28 +38,13 @@ pub(crate) fn restart_advice(host: &str) -> String {
     format!("\nIf it relies on being restarted, add: cluster.restart({host:?}, Restart::OnFailure);")
 }
 
-/// Waits for the text of a client's next call.
-pub(crate) fn next_call() -> String {
-    let link = link().expect("only a host takes calls");
-    (link.next_call)()
-}
-
-pub(crate) fn resolve(name: &str, is_v6: bool) -> Option<IpAddr> {
-    let name = name.strip_suffix('.').unwrap_or(name);
-    let index = CLUSTER.get()?.hosts.iter().position(|host| host.name.eq_ignore_ascii_case(name));
-    let loopback = if is_v6 { Ipv6Addr::LOCALHOST.into() } else { Ipv4Addr::LOCALHOST.into() };
-    index
-        .map(|index| address_of(index as u32 + 1, is_v6))
-        .or(name.eq_ignore_ascii_case("localhost").then_some(loopback))
-}
-
 /// Replaces this host's published state, which [`Cluster::always`] and [`Cluster::eventually`] check. Explanations and
 /// the lab show it, and the search branches from its rare changes. Does nothing outside a host.
 ///
 /// # Panics
 /// When the state has no JSON form.
 pub fn publish(state: &impl Serialize) {
-    if link().is_some() {
+    if hosted::is_host() {
         let json = serde_json::to_string(state).unwrap_or_else(|error| panic!("cannot publish the state: {error}"));
         ask(Service::Publish(&json));
     }

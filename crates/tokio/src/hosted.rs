@@ -1,4 +1,4 @@
-//! Hosts with processes of their own: the command that the supervisor starts, and what that process does.
+//! The process of a host: the command that the supervisor starts, and what that process does.
 
 use std::collections::BTreeMap;
 use std::ffi::CStr;
@@ -12,7 +12,7 @@ use rumormill_kernel::linux::HOME;
 use rumormill_supervisor::{Code, Request};
 
 use crate::effect::Effect;
-use crate::guest::{self, CLUSTER, Service};
+use crate::guest::{self, CLUSTER};
 use crate::switch_points::{self, SwitchPoints};
 use crate::sys::{self, HOST_MARK, Orders, Start};
 use crate::{Cluster, Restart, Setup};
@@ -103,8 +103,29 @@ pub(crate) fn main(setup: Setup, mut start: Start) -> i32 {
     result.map_or(PANIC_CODE, |()| 0)
 }
 
-/// Passes a request to the supervisor.
+/// What the code of a host can ask of the simulator.
+pub(crate) enum Service<'a> {
+    Note(&'a str),
+    Reach(&'static str),
+    FaultPoint(&'a str),
+    Publish(&'a str),
+    Complete(u64, &'a str),
+    /// Ends a call whose outcome is unknown, with the error.
+    GiveUp(u64, &'a str),
+    Done,
+    /// These two never return.
+    Fail(&'a str),
+    Violate {
+        location: &'a str,
+        why: &'a str,
+    },
+}
+
+/// Passes a request to the supervisor. Does nothing outside a host.
 pub(crate) fn ask(service: Service<'_>) -> i64 {
+    if !is_host() {
+        return 0;
+    }
     let report = |effect| sys::write_request(Request::Report, &serde_json::to_string(&effect).unwrap_or_default());
     match service {
         Service::Note(text) => sys::write_request(Request::Note, text),
@@ -119,6 +140,5 @@ pub(crate) fn ask(service: Service<'_>) -> i64 {
         Service::Complete(id, reply) => report(Effect::Complete(id, reply.into())),
         Service::GiveUp(id, why) => report(Effect::GiveUp(id, why.into())),
         Service::Done => report(Effect::Done),
-        Service::NextCall(_) => unreachable!("such a host reads its calls as orders"),
     }
 }

@@ -20,7 +20,7 @@
 //! .unwrap();
 //! ```
 //!
-//! Use this crate only as a development dependency: it replaces some of libc's functions in the executable.
+//! Use this crate only as a development dependency: it replaces the executable's start and its unwinder's entry.
 //!
 //! # Describing the cluster
 //!
@@ -45,10 +45,8 @@ mod command;
 mod effect;
 mod guest;
 mod hosted;
-mod legacy;
 mod peer;
 mod progress;
-mod replay;
 mod runtime;
 mod search;
 mod switch_points;
@@ -57,16 +55,13 @@ mod sys;
 
 pub use cluster::{Cluster, Published, Restart};
 pub use guest::{choose, publish};
-#[allow(deprecated)]
-pub use legacy::{check, run};
 pub use peer::Host;
-pub use replay::replay;
 pub use rumormill_assert::{always, fault_point, sometimes};
 pub use rumormill_check::workload;
 pub use rumormill_core::plan;
 pub use rumormill_core::property::Gap;
 pub use rumormill_sim::testing::{Failure, Summary};
-pub use search::{explore, explore_seed};
+pub use search::{explore, explore_seed, replay};
 pub use tracing_core::LevelFilter;
 
 /// The result of a host's or a client's code. An error fails the run.

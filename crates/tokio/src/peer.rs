@@ -23,9 +23,8 @@ use crate::guest::restart_advice;
 
 /// A simulated host, as the protocol type of a [`Cluster`](crate::Cluster)'s properties.
 pub struct Host {
-    pub(crate) number: u32,
-    /// `None` only during an activation.
-    process: Option<Box<dyn Process>>,
+    number: u32,
+    supervised: Supervised,
     is_stopping: bool,
     pub(crate) published: Option<Value>,
     /// Whether the last activation has published.
@@ -37,69 +36,14 @@ pub struct Host {
 /// The configuration of one run.
 pub struct Config {
     pub(crate) layout: Arc<Layout>,
-    pub(crate) processes: Processes,
+    pub(crate) hosts: rumormill_supervisor::Config,
     /// Whether a host of any run in this process has published its state.
     pub(crate) has_published: Arc<AtomicBool>,
 }
 
-/// Returns the process for one life of the host with this number.
-pub(crate) type Processes = Box<dyn Fn(u32, Rng) -> Box<dyn Process> + Send + Sync>;
-
-/// Runs the code of a host, and [applies](Host::apply) its effects.
-pub(crate) trait Process: Send + Sync {
-    fn activate(&mut self, host: &mut Host, cx: &mut Context<'_, Host>, stimulus: Stimulus);
-
-    /// See [`Supervised::waits`].
-    fn waits(&self) -> Option<String> {
-        None
-    }
-}
-
 /// Says where the threads of a [`Host`] wait.
 pub(crate) fn waits(host: &dyn std::any::Any) -> Option<String> {
-    host.downcast_ref::<Host>()?.process.as_ref()?.waits()
-}
-
-struct OwnProcess {
-    config: Arc<rumormill_supervisor::Config>,
-    supervised: Supervised,
-}
-
-pub(crate) fn own_processes(config: rumormill_supervisor::Config) -> Processes {
-    let config = Arc::new(config);
-    Box::new(move |number, rng| {
-        Box::new(OwnProcess { config: Arc::clone(&config), supervised: Supervised::new(number, rng) })
-    })
-}
-
-impl Process for OwnProcess {
-    fn waits(&self) -> Option<String> {
-        self.supervised.waits()
-    }
-
-    fn activate(&mut self, host: &mut Host, cx: &mut Context<'_, Host>, stimulus: Stimulus) {
-        if matches!(stimulus, Stimulus::Start(_)) {
-            host.announce_role(cx);
-        }
-        let Reaction { reports, has_ended, .. } = self.supervised.react(cx, &self.config, stimulus, identity, identity);
-        let mut has_returned = false;
-        for effect in reports.iter().filter_map(|report| serde_json::from_str(report).ok()) {
-            has_returned |= matches!(effect, Effect::Done);
-            host.apply(cx, effect);
-        }
-        let (name, role) = host.identity(cx.config);
-        let advised = |complaint: Complaint| match *role == Role::Server && complaint.is_error_exit() {
-            true => complaint.reworded(|text| format!("{text}{}", restart_advice(name))),
-            false => complaint,
-        };
-        host.error = self.supervised.complaint().filter(|_| host.violation.is_none()).map(advised);
-        if has_ended && !host.is_stopping {
-            cx.done();
-        } else if has_returned && host.is_stopping {
-            // A real process would exit with its `main`.
-            self.activate(host, cx, Stimulus::Timer(Timer::StopTimeout));
-        }
-    }
+    host.downcast_ref::<Host>()?.supervised.waits()
 }
 
 fn sites() -> impl Iterator<Item = &'static Site> {
@@ -113,13 +57,36 @@ impl Host {
 
     fn activate(&mut self, cx: &mut Context<'_, Self>, stimulus: Stimulus) {
         self.has_published = false;
-        if let Some(mut process) = self.process.take() {
-            process.activate(self, cx, stimulus);
-            self.process = Some(process);
+        self.react(cx, stimulus);
+    }
+
+    fn react(&mut self, cx: &mut Context<'_, Self>, stimulus: Stimulus) {
+        if matches!(stimulus, Stimulus::Start(_)) {
+            self.announce_role(cx);
+        }
+        let config = cx.config;
+        let Reaction { reports, has_ended, .. } =
+            self.supervised.react(cx, &config.hosts, stimulus, identity, identity);
+        let mut has_returned = false;
+        for effect in reports.iter().filter_map(|report| serde_json::from_str(report).ok()) {
+            has_returned |= matches!(effect, Effect::Done);
+            self.apply(cx, effect);
+        }
+        let (name, role) = self.identity(config);
+        let advised = |complaint: Complaint| match *role == Role::Server && complaint.is_error_exit() {
+            true => complaint.reworded(|text| format!("{text}{}", restart_advice(name))),
+            false => complaint,
+        };
+        self.error = self.supervised.complaint().filter(|_| self.violation.is_none()).map(advised);
+        if has_ended && !self.is_stopping {
+            cx.done();
+        } else if has_returned && self.is_stopping {
+            // A real process would exit with its `main`.
+            self.react(cx, Stimulus::Timer(Timer::StopTimeout));
         }
     }
 
-    pub(crate) fn announce_role(&self, cx: &mut Context<'_, Self>) {
+    fn announce_role(&self, cx: &mut Context<'_, Self>) {
         let (name, role) = self.identity(cx.config);
         if *role != Role::Script {
             cx.done();
@@ -129,11 +96,9 @@ impl Host {
         }
     }
 
-    pub(crate) fn apply(&mut self, cx: &mut Context<'_, Self>, effect: Effect) {
+    fn apply(&mut self, cx: &mut Context<'_, Self>, effect: Effect) {
         let (name, _) = self.identity(cx.config);
         match effect {
-            // These are for the `Process` that has made them.
-            Effect::Kernel(_) | Effect::LongestStep(_) => {}
             Effect::Note(text) => cx.note(text),
             Effect::Reach(name) => sites().find(|site| site.name == name).into_iter().for_each(|it| cx.reach(it.name)),
             Effect::Publish(json) => {
@@ -147,11 +112,6 @@ impl Host {
                 let symptom = Symptom::Panic { location, cited: Citations::parse(&why) };
                 self.violation = Some(Complaint::Failed(symptom, format!("{name}: {why}")));
             }
-            Effect::Fail(symptom, why) => {
-                cx.note(&why);
-                self.error = self.violation.is_none().then(|| Complaint::Failed(symptom, format!("{name} {why}")));
-            }
-            Effect::Refuse(why) => Complaint::invalid(format!("{name} {why}")).raise(),
         }
     }
 }
@@ -194,10 +154,10 @@ impl Launch for Host {
         Err(ParameterError::Range { name: "peers".into(), why })
     }
 
-    fn init(config: &Config, Init { seat, rng, .. }: Init) -> Self {
+    fn init(_: &Config, Init { seat, rng, .. }: Init) -> Self {
         Self {
             number: seat.peerid,
-            process: Some((config.processes)(seat.peerid, rng)),
+            supervised: Supervised::new(seat.peerid, rng),
             is_stopping: false,
             published: None,
             has_published: false,

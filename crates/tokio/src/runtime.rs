@@ -5,8 +5,8 @@ use std::pin::Pin;
 
 use tokio::runtime::Builder;
 
-use crate::guest::{self, Service, ask};
-use crate::{Result, hosted};
+use crate::hosted::{Service, ask};
+use crate::{Result, guest};
 
 /// With two workers, tasks can run in any order and overlap. More would only make more system calls.
 const WORKERS: usize = 2;
@@ -22,9 +22,9 @@ pub(crate) enum Tasks {
 
 /// Runs `main` on a runtime, which then goes on with the tasks that are left.
 pub(crate) fn run(tasks: Tasks, main: Pin<&mut dyn Future<Output = Result>>) -> Result {
-    let is_parallel = hosted::is_host() && tasks == Tasks::UnderTest;
+    let is_parallel = tasks == Tasks::UnderTest;
     let mut builder = if is_parallel { Builder::new_multi_thread() } else { Builder::new_current_thread() };
-    if let Some(subscriber) = hosted::is_host().then(guest::subscriber).flatten() {
+    if let Some(subscriber) = guest::subscriber() {
         // The global subscriber stays free, since the program may set it.
         let subscribe = move || std::mem::forget(tracing_core::dispatcher::set_default(&subscriber));
         subscribe();

@@ -98,6 +98,15 @@ pub(crate) struct SwitchPoints {
     pub all: Arc<[SwitchPoint]>,
     /// How many of the first are those of format 1.
     pub of_format_1: usize,
+    /// Whether the test's code is optimized. Its atomic loads and weak stores are then plain moves, and have no points.
+    pub is_optimized: bool,
+}
+
+/// Returns its argument. A generic function is compiled with the test that calls it, and has a symbol only if that is
+/// not optimized.
+#[inline]
+pub(crate) fn inlined_if_optimized<T>(value: T) -> T {
+    value
 }
 
 enum Kind {
@@ -194,5 +203,6 @@ pub(crate) fn find(executable: &[u8]) -> Option<SwitchPoints> {
     let of_format_1 = points.keys().filter(|(since, _)| *since == Since::Format1).count();
     let offset = |address: u64| address.wrapping_sub(file.entry()).cast_signed();
     let all = points.into_iter().map(|((_, address), function)| SwitchPoint { offset: offset(address), function });
-    Some(SwitchPoints { all: all.collect(), of_format_1 })
+    let is_optimized = !file.symbols().any(|symbol| symbol.name().is_ok_and(|it| it.contains("inlined_if_optimized")));
+    Some(SwitchPoints { all: all.collect(), of_format_1, is_optimized })
 }

@@ -3,7 +3,7 @@
 pub(crate) mod entry;
 mod process;
 
-use std::arch::{asm, naked_asm};
+use std::arch::asm;
 use std::ffi::CStr;
 
 use rumormill_kernel::linux::Call;
@@ -11,13 +11,7 @@ use rumormill_kernel::linux::Call;
 pub use entry::{HOST_MARK, offset_of};
 pub use process::{Orders, Start, write_request};
 
-/// The only instruction that may make any system call once the filter is installed.
-#[unsafe(naked)]
-pub(crate) unsafe extern "C" fn trusted_instruction() {
-    naked_asm!("syscall", "ret")
-}
-
-/// Makes a real system call, and returns its result or its negated error number.
+/// Makes a system call without touching `errno`, and returns its result or its negated error number.
 ///
 /// # Safety
 /// The arguments must be valid for the call.
@@ -25,7 +19,7 @@ pub(crate) unsafe fn real(Call(number, [a, b, c, d, e, f]): Call) -> i64 {
     let result;
     // SAFETY: these are the registers that the `syscall` instruction reads and clobbers.
     unsafe {
-        asm!("call {}", sym trusted_instruction, inout("rax") number => result, in("rdi") a, in("rsi") b, in("rdx") c,
+        asm!("syscall", inout("rax") number => result, in("rdi") a, in("rsi") b, in("rdx") c,
             in("r10") d, in("r8") e, in("r9") f, out("rcx") _, out("r11") _);
     }
     result

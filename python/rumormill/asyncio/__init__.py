@@ -1,11 +1,12 @@
 """Runs unmodified asyncio programs as peers, each on a simulated Linux host (docs/test/asyncio.md).
 
-Subclass `Host`, and name the file in an experiment: `protocol = python("mine.py", isolate = True)`.
+Subclass `Host`, and name the file in an experiment: `protocol = python("mine.py")`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import importlib
+from collections.abc import Mapping, Sequence
 from types import ModuleType
 from typing import Any, ClassVar
 
@@ -29,10 +30,13 @@ class Host(Protocol):
 
     restart_policy: ClassVar[str] = "no"
     """With "on-failure", an exception in `main` or an exit with an error starts the program again, and fails no run.
-    With "always", any exit does. It needs `isolate = True`."""
+    With "always", any exit does."""
 
     allow_task_errors: ClassVar[bool] = False
-    """Whether an exception that ends only one task, callback or thread is just noted. It needs `isolate = True`."""
+    """Whether an exception that ends only one task, callback or thread is just noted."""
+
+    inherited_variables: ClassVar[Sequence[str]] = ()
+    """The environment variables that all hosts inherit, besides those whose names your modules have in quotes."""
 
     def main(self) -> Any:
         """The program, usually an `async def`. Its tasks go on after it has returned."""
@@ -57,8 +61,8 @@ class Host(Protocol):
         return PLACES[id(self)].cx
 
     def import_module(self, name: str) -> ModuleType:
-        """Deprecated: with `isolate = True`, a plain `import` gives each host its own global variables."""
-        return PLACES[id(self)].import_module(name)
+        """Deprecated: a plain `import` gives each host its own global variables."""
+        return importlib.import_module(name)
 
     @eventually_each
     def no_task_has_failed(self) -> bool:

@@ -6,7 +6,6 @@ import asyncio
 import inspect
 import typing
 from collections.abc import Callable, Iterable, Sequence
-from types import ModuleType
 from typing import Any
 
 from rumormill import Call, Context, Protocol, _Peer
@@ -31,8 +30,6 @@ class Place(typing.Protocol):
     @property
     def cx(self) -> Context: ...
 
-    def import_module(self, name: str) -> ModuleType: ...
-
     def failed_task(self) -> str | None:
         """Describes a failed task that asyncio has not reported, because something still refers to it."""
 
@@ -50,17 +47,13 @@ def has_failed(task: Any) -> bool:
     return is_unretrieved(task) and not isinstance(task._exception, NETWORK_ERRORS)
 
 
-def failure_of(tasks: Iterable[Any]) -> str | None:
-    return next((describe(task._exception) for task in tasks if has_failed(task)), None)
-
-
 def takes_calls(kind: Any) -> bool:
     from rumormill.asyncio import Host
 
     return kind.call is not Host.call
 
 
-def has_hosts(protocol: type[Protocol], is_isolated: bool = False) -> bool:
+def has_hosts(protocol: type[Protocol]) -> bool:
     """Returns whether the peers are hosts, after checking them."""
     from rumormill.asyncio import Host
 
@@ -75,8 +68,9 @@ def has_hosts(protocol: type[Protocol], is_isolated: bool = False) -> bool:
             raise Refusal(f"{it.__name__} has no program; define async def main(self)")
         if it.restart_policy not in RESTART_POLICIES:
             raise Refusal(f"{it.__name__}.restart_policy must be one of {', '.join(map(repr, RESTART_POLICIES))}")
-        if not is_isolated and (it.restart_policy != "no" or it.allow_task_errors):
-            raise Refusal(f"restart_policy and allow_task_errors of {it.__name__} need python(.., isolate = True)")
+        names = it.inherited_variables
+        if isinstance(names, str) or not isinstance(names, Iterable) or not all(isinstance(n, str) for n in names):
+            raise Refusal(f'{it.__name__}.inherited_variables must list names, as in ["PORT"]')
         if not inspect.iscoroutinefunction(it.call):
             raise Refusal(f"{it.__name__}.call must be an async def")
     return bool(hosts)

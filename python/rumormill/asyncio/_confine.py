@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import ctypes
 import os
-import socket
 import struct
 
 _libc = ctypes.CDLL(None, use_errno=True)
 
 # The numbers of system calls on x86-64.
-PRCTL, SOCKET, SENDTO, BIND, OPEN, OPENAT = 157, 41, 44, 49, 2, 257
+PRCTL, SENDTO, BIND = 157, 44, 49
 LANDLOCK_CREATE_RULESET, LANDLOCK_ADD_RULE, LANDLOCK_RESTRICT_SELF = 444, 445, 446
 
 # connect, sendmsg, listen, sendmmsg and io_uring_setup.
@@ -19,45 +18,15 @@ NETWORK_CALLS = (42, 46, 50, 307, 425)
 # The C library lists the interfaces through netlink, whose addresses are too short for IP.
 NETLINK_ADDRESS_BYTES = 12
 
-# execve, truncate, rename, mkdir, rmdir, creat, link, unlink, symlink, chmod, chown and mknod; then their variants.
-FILE_CALLS = (
-    59,
-    76,
-    82,
-    83,
-    84,
-    85,
-    86,
-    87,
-    88,
-    90,
-    92,
-    133,
-    94,
-    258,
-    259,
-    260,
-    263,
-    264,
-    265,
-    266,
-    268,
-    316,
-    322,
-    437,
-)
-
 # All forms of chmod, chown, utime, setxattr and removexattr. Landlock does not restrict these.
 METADATA_CALLS = (90, 91, 268, 452, 92, 93, 94, 260, 132, 235, 261, 280, 188, 189, 190, 463, 197, 198, 199, 466)
 
 # The request of ioctl with which chattr(1) sets a file's flags.
 IOCTL, FS_IOC_SETFLAGS = 16, 0x4008_6602
 
-WRITING_FLAGS = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
-
 # The operations and results of a filter: see seccomp(2).
-LOAD, SKIP_UNLESS_EQUAL, SKIP_UNLESS_ANY_BIT, RETURN = 0x20, 0x15, 0x45, 0x06
-ALLOW, KILL_PROCESS, PERMISSION_DENIED = 0x7FFF_0000, 0x8000_0000, 0x5_0000 | 13
+LOAD, SKIP_UNLESS_EQUAL, RETURN = 0x20, 0x15, 0x06
+ALLOW, PERMISSION_DENIED = 0x7FFF_0000, 0x5_0000 | 13
 SUCCEED_WITHOUT_EFFECT = 0x5_0000
 PR_SET_SECCOMP, PR_SET_NO_NEW_PRIVS, SECCOMP_MODE_FILTER = 22, 38, 2
 
@@ -80,23 +49,23 @@ def _always(call: int, result: int) -> bytes:
     return _instruction(SKIP_UNLESS_EQUAL, call, 1) + _instruction(RETURN, result)
 
 
-def _if_argument(call: int, index: int, test: int, operand: int, result: int) -> bytes:
+def _if_argument(call: int, index: int, operand: int, result: int) -> bytes:
     """In `seccomp_data`, the number of the call is at byte 0, and the arguments start at byte 16."""
     return (
         _instruction(SKIP_UNLESS_EQUAL, call, 4)
         + _instruction(LOAD, 16 + 8 * index)
-        + _instruction(test, operand, 1)
+        + _instruction(SKIP_UNLESS_EQUAL, operand, 1)
         + _instruction(RETURN, result)
         + _instruction(LOAD, 0)
     )
 
 
-def _network_rules(channel: int, result: int) -> list[bytes]:
+def _network_rules(channel: int) -> list[bytes]:
     return [
-        _if_argument(SENDTO, 0, SKIP_UNLESS_EQUAL, channel, ALLOW),
-        _if_argument(SENDTO, 5, SKIP_UNLESS_EQUAL, NETLINK_ADDRESS_BYTES, ALLOW),
-        _if_argument(BIND, 2, SKIP_UNLESS_EQUAL, NETLINK_ADDRESS_BYTES, ALLOW),
-        *(_always(call, result) for call in (SENDTO, BIND, *NETWORK_CALLS)),
+        _if_argument(SENDTO, 0, channel, ALLOW),
+        _if_argument(SENDTO, 5, NETLINK_ADDRESS_BYTES, ALLOW),
+        _if_argument(BIND, 2, NETLINK_ADDRESS_BYTES, ALLOW),
+        *(_always(call, PERMISSION_DENIED) for call in (SENDTO, BIND, *NETWORK_CALLS)),
     ]
 
 
@@ -107,31 +76,14 @@ def _install(rules: list[bytes]) -> None:
     _call(PRCTL, PR_SET_SECCOMP, SECCOMP_MODE_FILTER, struct.pack("HP", len(code) // 8, ctypes.addressof(code)))
 
 
-def confine_thread(channel: int) -> None:
-    """Ends the process with SIGSYS when this thread would change a real file or use a real socket but `channel`.
-
-    An error would not do: the program could ignore it and pass, or be blamed for it.
-    """
-    _install(
-        [
-            *_network_rules(channel, KILL_PROCESS),
-            # The C library asks a daemon for accounts, and does without it.
-            _if_argument(SOCKET, 0, SKIP_UNLESS_EQUAL, socket.AF_UNIX, PERMISSION_DENIED),
-            _if_argument(OPEN, 1, SKIP_UNLESS_ANY_BIT, WRITING_FLAGS, KILL_PROCESS),
-            _if_argument(OPENAT, 2, SKIP_UNLESS_ANY_BIT, WRITING_FLAGS, KILL_PROCESS),
-            *(_always(call, KILL_PROCESS) for call in FILE_CALLS),
-        ]
-    )
-
-
 def confine_process(channel: int, folder: str) -> bool:
     """Denies the network, and changes outside `folder`. Returns whether this Linux can do the latter."""
     _install(
         [
-            *_network_rules(channel, PERMISSION_DENIED),
+            *_network_rules(channel),
             # A filter cannot see paths, and an error would stop a module that only tidies its own temporary files.
             *(_always(call, SUCCEED_WITHOUT_EFFECT) for call in METADATA_CALLS),
-            _if_argument(IOCTL, 1, SKIP_UNLESS_EQUAL, FS_IOC_SETFLAGS, PERMISSION_DENIED),
+            _if_argument(IOCTL, 1, FS_IOC_SETFLAGS, PERMISSION_DENIED),
         ]
     )
     try:

@@ -10,7 +10,6 @@ from __future__ import annotations
 import builtins
 import os
 import random
-import re
 import site
 import socket
 import sys
@@ -30,11 +29,6 @@ OF_ONE_HOST = ((os, "urandom"), (random, "_urandom"), (socket, "gethostname"))
 
 # This one draws the keys of its context variables, which never leave the process. FastAPI has some.
 HARMLESS_DRAWS = {"opentelemetry"}
-
-# The variables that the simulated machine sets itself.
-OF_MACHINE = {"HOME", "LANG", "PATH", "PWD", "PYTHONPATH", "TMPDIR", "TZ"}
-
-QUOTED_WORD = re.compile(r"""["'](\w+)["']""")
 
 
 class Import(NamedTuple):
@@ -76,10 +70,6 @@ def is_own(name: str) -> bool:
 def own_files() -> list[str]:
     files = (vars(module).get("__file__") for name, module in list(sys.modules.items()) if is_own(name))
     return sorted({file for file in files if file and file.endswith(".py")})
-
-
-def variables_named_in(files: Sequence[str]) -> set[str]:
-    return {word for file in files for word in QUOTED_WORD.findall(Path(file).read_text(errors="replace"))} - OF_MACHINE
 
 
 def importing_package(ignored: Container[str] = ()) -> str:

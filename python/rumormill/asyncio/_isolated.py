@@ -1,4 +1,4 @@
-"""The lock-step child of hosts that have processes of their own. It runs no host, but says what they are, and checks
+"""The lock-step child of hosts. It runs no host, but says what they are, and checks
 the properties that read several of them."""
 
 from __future__ import annotations
@@ -11,18 +11,16 @@ import tempfile
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import partial
-from importlib import import_module
 from pathlib import Path
-from types import ModuleType
 from typing import Any
 
-from rumormill import Context, Protocol, _Peer
+from rumormill import Context, Protocol, _Peer, _printable
 from rumormill._checks import Check, World
 from rumormill._child import NO_EFFECTS, Channel, Child
 from rumormill._lint import Refusal
-from rumormill._loader import class_of, load
+from rumormill._loader import class_of, load, roles_of
 from rumormill._reason import describe
-from rumormill.asyncio import _confine, _imports, _states
+from rumormill.asyncio import _confine, _environment, _imports, _states
 from rumormill.asyncio._classes import PLACES, has_hosts, takes_calls
 from rumormill.asyncio._observer import is_local
 from rumormill.asyncio._outside import Clocks, Guard
@@ -59,9 +57,6 @@ class Copy:
     @property
     def cx(self) -> Context:
         return Context(self.peer, 0, 0)
-
-    def import_module(self, name: str) -> ModuleType:
-        return import_module(name)
 
     def failed_task(self) -> str | None:
         return None
@@ -169,16 +164,19 @@ def load_child(target: str, channel: Channel, scratch: str) -> Child:
     except Refusal as refusal:
         is_about_files = any(it in str(refusal) for it in ("PermissionError", "FileNotFoundError", "unable to open"))
         raise Refusal(f"{refusal}\n{IMPORT_ADVICE}" if is_about_files else str(refusal)) from None
-    if not has_hosts(protocol, is_isolated=True):
-        raise Refusal(f"isolate = True needs a subclass of rumormill.asyncio.Host, which {protocol.__name__} is not")
+    if not has_hosts(protocol):
+        return Child(protocol, channel)
 
     files = _imports.own_files()
-    wanted = _imports.variables_named_in(files) | {"LD_LIBRARY_PATH"}
+    classes: Any = roles_of(protocol) or [protocol]
+    declared = [name for it in classes for name in it.inherited_variables]
+    inherited, withheld = _environment.divide(variables, files, declared)
     programs = f"{os.path.dirname(sys.executable)}:/usr/local/bin:/usr/bin:/bin"
     program = {
         "interpreter": sys.executable,
         "target": target,
-        "variables": {name: value for name, value in variables.items() if name in wanted} | {"PATH": programs},
+        "variables": inherited | {"PATH": programs},
+        "withheld": {_printable(name): _printable(why) for name, why in withheld.items()},
         "greeting": json.dumps({"path": path, "files": files, "imports": recorder.shared_imports()}),
     }
     child = IsolatedChild(protocol, channel, program, clocks)

@@ -1,24 +1,26 @@
 """Keeps the properties that run outside the hosts from taking the real machine for the simulated one.
 
 Such a property gets `time.time()` from the host that ran last. The search ends with an error if the property reads a
-file or `datetime.now()`, uses an object that was not copied, or reads a global variable that may differ in a host.
+file, `os.environ` or `datetime.now()`, asks about its process, uses an object that was not copied, or reads a global
+variable that may differ in a host.
 
 The following can give a wrong value without an error, so check them with `always_each`:
 
-- the state of the standard library or an extension module, such as `os.environ`;
-- a variable whose name is computed, that is added to a module or class from elsewhere, or that is a method's default
-  argument;
+- other state of the standard library or an extension module, such as the level of a logger;
+- a variable whose name is computed, or that is added to an installed library from elsewhere;
 - `type()` or the text of an object that was not copied;
 - the identity of an object across two states, or of one inside a global collection.
 """
 
 from __future__ import annotations
 
+import os
 import sys
+import threading
 import time
 import traceback
 from collections.abc import Callable, Iterable
-from types import CodeType, FrameType, ModuleType
+from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any
 
 from rumormill._lint import Refusal
@@ -34,6 +36,16 @@ EPOCH, UPTIME = 1_735_689_600 * 10**9, 86_400 * 10**9
 OF_MACHINE = {
     *("datetime.now", "datetime.utcnow", "datetime.today", "date.today", "clock_gettime", "clock_gettime_ns"),
     *("open", "stat", "lstat", "access", "listdir", "scandir", "readlink", "connect", "gethostname", "getpid"),
+    *("getcwd", "getcwdb", "getppid", "getuid", "geteuid", "getgid", "uname", "fstat", "statvfs", "getxattr", "times"),
+    *("getaddrinfo", "gethostbyname", "gethostbyname_ex", "gethostbyaddr", "getnameinfo", "if_nameindex"),
+    *("process_time", "process_time_ns", "thread_time", "thread_time_ns", "getrusage", "getrlimit", "getsignal"),
+}
+
+# The functions in Python that would answer for this process, with what they read. `os.getenv` and all methods of
+# `os.environ` and `os.environb` lead to the first four.
+OF_PROCESS: dict[CodeType, str] = {
+    **{vars(type(os.environ))[f"__{it}__"].__code__: "os.environ" for it in ("getitem", "iter", "len", "repr")},
+    **{it.__code__: "the list of threads" for it in (threading.enumerate, threading.active_count)},
 }
 
 
@@ -56,7 +68,13 @@ class Clocks:
 def is_in_copies(variable: Variable) -> bool:
     """Whether the copy of an object has this variable of its class."""
     kind = imported(variable.module, variable.kind)
+    if type(variable.value()) is FunctionType:
+        return False
     return is_own(variable.module) and "__slots__" not in vars(kind) and not hasattr(kind, "__setstate__")
+
+
+def is_importing(frame: FrameType) -> bool:
+    return any("importlib" in it.f_code.co_filename for it, _ in traceback.walk_stack(frame))
 
 
 class Guard:
@@ -90,7 +108,7 @@ class Guard:
         if (code, module, kind) in self.cleared:
             return
         if _variables.is_of_program(module):
-            if any("importlib" in it.f_code.co_filename for it, _ in traceback.walk_stack(frame)):
+            if is_importing(frame):
                 return
             names = _variables.names_in(code)[2]
             has_class = kind is first or "type" in names or "__class__" in names
@@ -104,6 +122,11 @@ class Guard:
         self.cleared.add((code, module, kind))
 
     def refuse_unseen(self, frame: FrameType, event: str, function: Any) -> None:
+        if event == "call" and (what := OF_PROCESS.get(frame.f_code)) and not is_importing(frame):
+            raise Refusal(
+                f"it reads {what}, of which each host has its own; keep the value in an attribute of the host, "
+                "or use always_each"
+            )
         if event == "call" and self.has_reports:
             self.check_variables(frame)
         if event == "c_call" and function.__qualname__ in OF_MACHINE and "importlib" not in frame.f_code.co_filename:

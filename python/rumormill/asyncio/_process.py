@@ -6,7 +6,6 @@ import _thread
 import asyncio
 import atexit
 import gc
-import importlib
 import inspect
 import io
 import logging
@@ -16,7 +15,7 @@ import sys
 import threading
 import time
 from pathlib import Path
-from types import MappingProxyType, ModuleType
+from types import MappingProxyType
 from typing import Any
 
 from rumormill import Call, Context, Coverage, Property, _Peer, _Run
@@ -28,6 +27,7 @@ from rumormill._loader import class_of, load, read, roles_of
 from rumormill._reason import describe
 from rumormill.asyncio import Host, _harness, _imports, _locks
 from rumormill.asyncio._classes import NETWORK_ERRORS, PLACES, TASK_ADVICE, announce, perform, takes_calls
+from rumormill.asyncio._environment import Misses
 from rumormill.asyncio._observer import Observer
 from rumormill.asyncio._outside import EPOCH
 from rumormill.asyncio._tasks import FailedTasks
@@ -71,9 +71,6 @@ class Process:
         self.side_loop: asyncio.AbstractEventLoop | None = None
         self.calls: set[asyncio.Task[None]] = set()
         self.failed_tasks = FailedTasks(self.cx)
-
-    def import_module(self, name: str) -> ModuleType:
-        return importlib.import_module(name)
 
     def failed_task(self) -> str | None:
         return None if own_class.allow_task_errors else self.failed_tasks.examine()
@@ -196,8 +193,10 @@ def start_template(target: str) -> None:
 
 def main(target: str) -> None:
     global own_class
+    misses = Misses()
     start_template(target)
     number, neighbors, parameters, switches_at_locks = _harness.read_json()
+    misses.enter_host()
     if switches_at_locks:
         _locks.install()
     config = MappingProxyType({name: parameter(it) for name, it in parameters.items()})

@@ -9,7 +9,7 @@ import pickle
 import re
 import struct
 import sys
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, MutableMapping, MutableSequence, MutableSet
 from functools import cache
 from hashlib import blake2b
 from types import CodeType, FunctionType, MappingProxyType, ModuleType
@@ -97,7 +97,7 @@ def is_state(value: object) -> bool:
 def is_fixed(value: Any) -> bool:
     if type(value) is FunctionType:
         return not (value.__closure__ or value.__defaults__ or value.__kwdefaults__ or vars(value))
-    return type(value) in SCALARS or issubclass(type(value), (type, ModuleType, re.Pattern))
+    return value is NotImplemented or type(value) in SCALARS or issubclass(type(value), (type, ModuleType, re.Pattern))
 
 
 def fingerprint(root: object, code: list[Any]) -> str:
@@ -155,10 +155,19 @@ def names_in(function: CodeType) -> tuple[list[str], list[str], list[str]]:
     return sorted(read), sorted(modules), sorted(names)
 
 
+def has_mutable_default(value: object) -> bool:
+    """Whether a method can keep state in a default argument, as in `def add(self, seen=[])`."""
+    if not isinstance(value, FunctionType):
+        return False
+    defaults = [*(value.__defaults__ or ()), *(value.__kwdefaults__ or {}).values()]
+    return any(isinstance(it, (MutableMapping, MutableSequence, MutableSet)) for it in defaults)
+
+
 def of_class(kind: type, names: Iterable[str]) -> Iterator[Variable]:
     for base in bases_of(kind):
         for name in filter(vars(base).__contains__, names):
-            if not name.startswith("__") and (is_data(value := vars(base)[name]) or isinstance(value, type)):
+            value = vars(base)[name]
+            if not name.startswith("__") and (is_data(value) or isinstance(value, type) or has_mutable_default(value)):
                 yield Variable(base.__module__, base.__qualname__, name)
 
 
@@ -171,11 +180,15 @@ def named_by(code: CodeType, scope: Mapping[str, Any]) -> list[Variable]:
     paths = (".".join([*package[:depth], it]).strip(".") for it in modules for depth in range(len(package) + 1))
     values: list[Any] = [*(it.value() for it in found), *map(sys.modules.get, paths)]
     for value in values:
-        more: Iterable[Variable] = ()
+        more: list[Variable] = []
+        # A host may yet add a variable to one of the user's classes or modules.
         if issubclass(type(value), type):
-            more = of_class(value, names)
+            more = [*of_class(value, names)]
+            if is_of_program(value.__module__) and is_own(value.__module__):
+                absent = [it for it in names if not any(it in vars(base) for base in value.__mro__)]
+                more += [Variable(value.__module__, value.__qualname__, it) for it in absent]
         elif issubclass(type(value), ModuleType) and is_of_program(value.__name__):
-            more = [Variable(value.__name__, "", it) for it in names if it in vars(value)]
+            more = [Variable(value.__name__, "", it) for it in names if it in vars(value) or is_own(value.__name__)]
         found += (new := [it for it in more if it not in found])
         values += [it.value() for it in new]
     return found

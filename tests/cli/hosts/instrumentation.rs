@@ -62,7 +62,9 @@ fn a_machine_without_protection_keys_blames_no_program_that_reads_its_code() {
     for deed in ["compare", "copy"] {
         let hosts = format!("[host('a', ['./own', '{deed}'])]");
         write(folder.path(), &hosts, "at('500ms', nemesis('1s', kinds = ['pause']))");
-        expect("explore t.star --seeds 1..30 --no-guidance", 0, "");
+        let pass = run_without("pkey_alloc", folder.path(), "explore t.star --seeds 1..30 --no-guidance").expect(0);
+        let untried = pass.out.split_once("Not tried:").unwrap().1;
+        assert!(untried.contains("races") && untried.contains("pku"), "{untried}");
         let stall = "strike('a', 'before the function stub of own', 'stall', during = '1s')";
         write(folder.path(), &hosts, &format!("at('500ms', {stall}), at('3s', wait())"));
         expect("run t.star --no-record", 2, "protection keys");

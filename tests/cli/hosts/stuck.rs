@@ -79,3 +79,31 @@ fn a_loop_that_counts_is_preempted_at_the_same_lap_unless_nothing_ends_it() {
     write(folder.path(), &hosts(100_000), "at('2s', wait())");
     rumormill(folder.path(), "run t.star --no-record").expect(2).expect_stderr(&["without a system call"]);
 }
+
+#[test]
+fn a_run_waits_for_a_loop_that_began_before_its_end_but_not_for_later_ones() {
+    let folder = folder();
+    let code = r#"#include <pthread.h>
+        #include <stdlib.h>
+        #include <unistd.h>
+        volatile int is_set;
+        void *set(void *milliseconds) { for (;; is_set = 1) usleep(1000 * atoi(milliseconds)); }
+        int main(int count, char **words) {
+            pthread_t thread;
+            usleep(900000);
+            pthread_create(&thread, 0, set, words[1]);
+            for (volatile long laps = 0;; is_set = 0, getppid())
+                while (!is_set) laps++;
+        }"#;
+    compile(folder.path(), "p", code);
+    for end in ["stop = time_limit('1s')", "faults = [at('1s', wait())]"] {
+        let search = |milliseconds| {
+            let protocol = format!("servers([host('db', ['./p', '{milliseconds}'])], timeout = '200ms')");
+            let experiment = format!("experiment(title = 't', protocol = {protocol}, {end})");
+            fs::write(folder.path().join("t.star"), experiment).unwrap();
+            rumormill(folder.path(), "explore t.star --seeds 1..1")
+        };
+        search(100_000).expect(2).expect_stderr(&["db has run for 200ms without a system call"]);
+        search(300).expect(0);
+    }
+}

@@ -2,7 +2,7 @@
 
 use rumormill_tokio::{Restart, explore_seed};
 
-use crate::{failure_with, faults, passes, shared};
+use crate::{failure_with, faults, passes};
 
 #[test]
 fn a_program_gets_its_arguments_and_variables_and_its_exit_code_counts() {
@@ -29,10 +29,4 @@ fn a_restarted_program_finds_its_files() {
 #[should_panic = r#"db cannot start, because "./Cargo.toml" is no executable file"#]
 fn a_wrong_program_is_refused_before_any_run() {
     passes(|cluster| _ = cluster.command("db", ["./Cargo.toml"]));
-}
-
-#[test]
-#[should_panic = "need a process for each host"]
-fn the_deprecated_mode_refuses_a_program() {
-    shared::passes(|cluster| _ = cluster.command("db", ["sh"]));
 }

@@ -10,7 +10,7 @@ use futures_util::FutureExt;
 use rumormill_tokio::plan::Fault;
 use rumormill_tokio::{Cluster, Result, explore, explore_seed};
 
-use crate::{fails, faults, ms, peer, shared};
+use crate::{assert_about, fails, faults, ms, passes, peer};
 
 /// Sends a value to host 1, which makes it a part of the digest.
 fn reveal(value: impl std::fmt::Debug) -> Result {
@@ -86,26 +86,24 @@ fn each_run_and_each_branch_starts_from_fresh_statics() {
             Ok(())
         });
     };
-    for summary in [explore(setup), shared::check(setup)] {
-        assert!(summary.unwrap().branches > 50);
-    }
+    assert!(explore(setup).unwrap().branches > 50);
 }
 
 #[test]
 fn a_jump_of_the_clock_moves_the_system_time_but_not_instants() {
-    shared::passes(|cluster| {
+    passes(|cluster| {
         let jump =
             |seconds: i64, drift_ppm| Fault::Clock { peers: peer(1), offset_ns: seconds * 1_000_000_000, drift_ppm };
         faults(cluster, [(2500, jump(-2, 0)), (4500, jump(3600, 0)), (6500, jump(0, 100_000)), (7500, jump(0, 0))]);
         cluster.client("clock", async || {
-            let (instant, time, mut shown) = (Instant::now(), SystemTime::now(), Vec::new());
-            for _ in 0..8 {
-                thread::sleep(ms(1000));
-                shown.push((instant.elapsed().as_millis(), time.elapsed()?.as_millis()));
+            let (instant, time) = (Instant::now(), SystemTime::now());
+            let instants = [1000, 2000, 3000, 4000, 5000, 6000, 7050, 8050];
+            let times = [1000, 2000, 1000, 2000, 3_605_000, 3_606_000, 7050, 7900];
+            for (expected_instant, expected_time) in instants.into_iter().zip(times) {
+                thread::sleep(ms(expected_instant).saturating_sub(instant.elapsed()));
+                assert_about(instant.elapsed(), expected_instant);
+                assert_about(time.elapsed()?, expected_time);
             }
-            let (instants, times): (Vec<_>, Vec<_>) = shown.into_iter().unzip();
-            assert_eq!(instants, [1000, 2000, 3000, 4000, 5000, 6000, 7050, 8050]);
-            assert_eq!(times, [1000, 2000, 1000, 2000, 3_605_000, 3_606_000, 7050, 7909]);
             Ok(())
         });
     });
@@ -127,15 +125,17 @@ fn threads_wait_for_each_other_in_virtual_time() {
                 });
             }
         });
-        assert_eq!((receiver.try_iter().collect::<Vec<_>>(), start.elapsed()), (vec![1, 2, 3], ms(3000)));
-        assert!(receiver.recv_timeout(ms(500)).is_err() && start.elapsed() == ms(3500));
+        assert_eq!(Vec::from_iter(receiver.try_iter()), [1, 2, 3]);
+        assert_about(start.elapsed(), 3000);
+        assert!(receiver.recv_timeout(ms(500)).is_err());
+        assert_about(start.elapsed(), 3500);
         let worker = tokio::spawn(tokio::time::sleep(ms(500)).map(|()| thread::current().id())).await?;
         assert_ne!(worker, thread::current().id());
         while start.elapsed() < ms(5000) {}
         rumormill_tokio::publish(&true);
         Ok(())
     }
-    let summary = shared::check(|cluster| {
+    let summary = explore(|cluster| {
         faults(cluster, []);
         cluster.seeds = 1..=5;
         cluster.process("threads", main);

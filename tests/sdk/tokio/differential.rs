@@ -1,6 +1,6 @@
 //! Runs seeded sequences of calls on the real kernel and on the simulated one, and compares every result.
 //!
-//! A setup runs on the real kernel. The sockets talk only to each other, with small payloads that fill no buffer.
+//! A property runs on the real kernel. The sockets talk only to each other, with small payloads that fill no buffer.
 
 use std::fmt::Debug;
 use std::fs::{self, File};
@@ -10,12 +10,10 @@ use std::net::{Shutdown, SocketAddr};
 use std::os::unix::fs::FileExt;
 
 use rumormill_core::Rng;
-use rumormill_tokio::Cluster;
+use rumormill_tokio::{Cluster, Published, publish};
 use socket2::{Domain, Socket, Type};
 
-// Only in this mode does the setup run on the real kernel.
-use crate::shared::passes;
-use crate::{faults, ms};
+use crate::{faults, ms, passes};
 
 const SEEDS: u64 = 150;
 const CALLS: usize = 60;
@@ -26,14 +24,19 @@ fn shown(call: impl Debug, result: io::Result<impl Debug>) -> String {
 
 fn compare(cluster: &mut Cluster, sequence: fn(Rng) -> Vec<String>) {
     faults(cluster, []);
-    let real: Vec<_> = (0..SEEDS).map(|seed| sequence(Rng::new(seed))).collect();
-    let failed = real.iter().flatten().filter(|line| line.contains("= Err")).count();
-    assert!((1..=4).contains(&(5 * failed / (SEEDS as usize * CALLS))), "{failed} calls failed");
+    let all = move || Vec::from_iter((0..SEEDS).map(|seed| sequence(Rng::new(seed))));
     cluster.client("it", async move || {
-        for (seed, real) in (0..).zip(&real) {
-            let simulated = sequence(Rng::new(seed));
+        publish(&all());
+        Ok(())
+    });
+    cluster.eventually("as_on_linux", move |states: &Published<Vec<Vec<String>>>| {
+        let real = all();
+        let failed = real.iter().flatten().filter(|line| line.contains("= Err")).count();
+        assert!((1..=4).contains(&(5 * failed / (SEEDS as usize * CALLS))), "{failed} calls failed");
+        for (seed, real) in real.iter().enumerate() {
+            let simulated = &states["it"][seed];
             if let Some(index) = (0..real.len()).find(|&index| real[index] != simulated[index]) {
-                return Err(format!("sequence {seed}: {:#?}\nsimulated: {}", &real[..=index], simulated[index]).into());
+                return Err(format!("sequence {seed}: {:#?}\nsimulated: {}", &real[..=index], simulated[index]));
             }
         }
         Ok(())

@@ -4,7 +4,7 @@ use std::hint::black_box;
 
 use rumormill_tokio::{Cluster, Result};
 
-use crate::{fails, faults, ms, shared};
+use crate::{fails, faults, ms};
 
 /// Runs `main` on a host named `it`, one second after its start.
 fn later(cluster: &mut Cluster, main: fn() -> Result) {
@@ -29,26 +29,21 @@ fn forever(step: fn()) -> Result {
 
 #[test]
 fn a_panic_in_a_task_fails_the_run_even_with_another_panic_hook() {
-    for fails in [fails, shared::fails] {
-        let parts = ["seed 7", "no_error", "violated at 1", "it panicked at tests/sdk/tokio/failures.rs:", ": lost"];
-        fails(&parts, |cluster| later(cluster, spawn_a_panic));
-        fails(&["no_error", "it panicked; its own panic hook", "hooked"], |cluster| {
-            later(cluster, || {
-                std::panic::set_hook(Box::new(|_| eprintln!("hooked")));
-                spawn_a_panic()
-            });
+    let parts = ["seed 7", "no_error", "violated at 1", "it panicked at tests/sdk/tokio/failures.rs:", ": lost"];
+    fails(&parts, |cluster| later(cluster, spawn_a_panic));
+    fails(&["no_error", "it panicked; its own panic hook", "hooked"], |cluster| {
+        later(cluster, || {
+            std::panic::set_hook(Box::new(|_| eprintln!("hooked")));
+            spawn_a_panic()
         });
-    }
+    });
 }
 
 #[test]
 fn errors_aborts_and_exits_fail_the_run() {
-    for fails in [fails, shared::fails] {
-        fails(&["seed 7", "it returned the error: No such file"], |it| later(it, || Ok(_ = std::fs::read("/none")?)));
-        fails(&["seed 7", "it exited with the code 3"], |it| later(it, || std::process::exit(3)));
-    }
+    fails(&["seed 7", "it returned the error: No such file"], |it| later(it, || Ok(_ = std::fs::read("/none")?)));
+    fails(&["seed 7", "it exited with the code 3"], |it| later(it, || std::process::exit(3)));
     fails(&["seed 7", "it was killed by signal 6 (SIGABRT)"], |it| later(it, || std::process::abort()));
-    shared::fails(&["seed 7", "it aborted"], |it| later(it, || std::process::abort()));
 }
 
 #[test]
@@ -57,11 +52,16 @@ fn endless_loops_and_recursion_fail_the_run() {
         if black_box(true) { black_box(recurse(depth + 1)) + 1 } else { depth }
     }
     fails(&["seed 7", "no_error", "SIGSEGV"], |it| later(it, || Ok(_ = recurse(0))));
-    shared::fails(&["seed 7", "it overflowed its stack"], |it| later(it, || Ok(_ = recurse(0))));
     let spins = |it: &mut Cluster| later(it, || forever(std::hint::spin_loop));
     fails(&["seed 7", "no_error", "it has been in a loop that changes nothing for 500ms"], spins);
-    shared::fails(&["seed 7", "it is in a loop that makes no system call"], spins);
-    shared::fails(&["seed 7", "it is in a loop: it logged"], |it| later(it, || forever(|| tracing::info!(""))));
+}
+
+#[test]
+fn a_loop_that_begins_just_before_the_end_fails_the_run() {
+    fails(&["no_error", "it has been in a loop that changes nothing"], |it| {
+        later(it, || forever(std::hint::spin_loop));
+        it.duration = ms(1100);
+    });
 }
 
 #[test]
@@ -73,33 +73,10 @@ fn a_long_computation_gets_no_verdict_and_names_the_limit() {
 
 #[test]
 fn what_is_not_simulated_is_refused_by_name() {
-    let text = shared::fails(&["seed 7", "it used the system call chroot, which is not simulated"], |cluster| {
-        later(cluster, || Ok(_ = std::os::unix::fs::chroot("/tmp")));
+    let text = fails(&["seed 7", "it used a pseudo-terminal, which is not simulated"], |it| {
+        later(it, || Ok(_ = std::fs::File::open("/dev/ptmx")))
     });
     assert!(!text.contains("violated"), "{text}");
-    shared::fails(&["it used a child process"], |it| {
-        later(it, || Ok(_ = std::process::Command::new("/bin/true").status()));
-    });
-    fails(&["it used a pseudo-terminal"], |it| later(it, || Ok(_ = std::fs::File::open("/dev/ptmx"))));
-}
-
-#[test]
-fn a_host_reaches_neither_real_files_nor_real_sockets_nor_the_environment() {
-    const ESCAPE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/made-by-a-host");
-    shared::passes(|cluster| {
-        faults(cluster, []);
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = listener.local_addr().unwrap();
-        cluster.client("it", async move || {
-            assert_eq!(
-                std::net::TcpStream::connect(address).unwrap_err().kind(),
-                std::io::ErrorKind::ConnectionRefused
-            );
-            assert!(!std::fs::exists(env!("CARGO_MANIFEST_DIR"))? && std::env::vars_os().next().is_none());
-            Ok(_ = (std::fs::create_dir_all(ESCAPE)?, black_box(&listener)))
-        });
-    });
-    assert!(!std::fs::exists(ESCAPE).unwrap());
 }
 
 #[test]

@@ -9,7 +9,7 @@ use rumormill_tokio::{Cluster, Published, explore, publish};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 
-use crate::{fails, faults, ms, passes, peer, shared};
+use crate::{fails, faults, ms, passes, peer};
 
 fn restart() -> Fault {
     Fault::Restart { peers: peer(1), disk: DiskFate::Kept }
@@ -36,16 +36,7 @@ fn a_static_belongs_to_one_life_of_one_host() {
         cluster.always("fresh", |states: &Published<u64>| states.values().all(|starts| *starts == 0));
     });
     let summary = summary.unwrap();
-    assert_eq!((summary.crashes, summary.warnings), (2, Vec::new()));
-}
-
-#[test]
-fn the_deprecated_mode_still_shares_statics_and_says_so() {
-    let summary = shared::check(|cluster| {
-        counting_starts(cluster);
-        cluster.eventually("shared", |states: &Published<u64>| states["a"] == 2);
-    });
-    assert!(summary.unwrap().to_string().contains("warning: the hosts share their globals"));
+    assert_eq!((summary.crashes, summary.warnings, summary.hidden_races), (2, Vec::new(), None));
 }
 
 #[test]
@@ -130,12 +121,12 @@ fn a_shutdown_sends_sigterm_and_a_host_ends_when_its_main_returns() {
 
 #[test]
 fn a_script_that_takes_no_time_passes_but_a_server_that_nothing_calls_is_inconclusive() {
-    let summary = shared::check(|cluster| {
+    let summary = explore(|cluster| {
         faults(cluster, []);
         cluster.seeds = 1..=2;
         cluster.client("it", async || Ok(()));
     });
-    assert_eq!(summary.unwrap().activity.handlers.timer, 0);
+    assert_eq!(summary.unwrap().seeds, 2);
     fails(&["inconclusive", "Add Cluster::client", "cluster.allow.push(Gap::Idle)"], |cluster| {
         faults(cluster, []);
         cluster.seeds = 1..=2;

@@ -38,6 +38,12 @@ fn faults<const N: usize>(cluster: &mut Cluster, faults: [(u64, Fault); N]) {
     }
 }
 
+/// Asserts that a time in milliseconds is the expected one, or later by what the delays of a few threads explain.
+#[track_caller]
+fn assert_about(time: Duration, expected: u64) {
+    assert!((ms(expected)..ms(expected + 100)).contains(&time), "{time:?} instead of {expected} ms");
+}
+
 #[track_caller]
 fn passes(setup: Setup) {
     rumormill_tokio::explore_seed(1, setup).unwrap();
@@ -54,24 +60,4 @@ fn failure_with(parts: &[&str], result: Result<impl std::fmt::Debug, Failure>) -
     let text = result.unwrap_err().to_string();
     assert!(parts.iter().all(|part| text.contains(part)), "expected {parts:?} in:\n{text}");
     text
-}
-
-/// The deprecated mode. Its work takes no time, so it also serves the tests of exact times.
-#[allow(deprecated)]
-mod shared {
-    use rumormill_tokio::{Failure, Setup, Summary};
-
-    pub fn check(setup: Setup) -> Result<Summary, Failure> {
-        rumormill_tokio::check(setup)
-    }
-
-    #[track_caller]
-    pub fn passes(setup: Setup) {
-        rumormill_tokio::run(1, setup).unwrap();
-    }
-
-    #[track_caller]
-    pub fn fails(parts: &[&str], setup: Setup) -> String {
-        crate::failure_with(parts, check(setup))
-    }
 }

@@ -8,8 +8,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket, lookup_host};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::shared::{check, passes};
-use crate::{faults, ms, peer};
+use crate::{assert_about, faults, ms, passes, peer};
 
 async fn echo() -> Result {
     let listener = TcpListener::bind("[::]:7").await?;
@@ -30,7 +29,7 @@ fn partition() -> Fault {
 
 #[test]
 fn a_stream_arrives_whole_and_half_closes_whatever_happens_to_its_packets() {
-    let summary = check(|cluster| {
+    let summary = rumormill_tokio::explore(|cluster| {
         let kinds =
             vec![FaultKind::Loss, FaultKind::Delay, FaultKind::Duplicate, FaultKind::Partition, FaultKind::Pause];
         (cluster.nemesis, cluster.seeds, cluster.guided) =
@@ -88,7 +87,8 @@ fn names_and_addresses_of_both_families_reach_their_hosts() {
             assert!(lookup_host("Echo:7").await?.eq(["10.0.0.1:7".parse()?]) && lookup_host("nobody:7").await.is_err());
             for (address, local) in [("echo:7", "10.0.0.2"), ("[fd00::1]:7", "fd00::2")] {
                 let (start, mut stream) = (Instant::now(), TcpStream::connect(address).await?);
-                assert_eq!((ping(&mut stream).await?, start.elapsed()), (1, ms(40)));
+                assert_eq!(ping(&mut stream).await?, 1);
+                assert_about(start.elapsed(), 40);
                 assert_eq!(stream.local_addr()?.ip().to_string(), local);
             }
             for (address, error) in
@@ -97,10 +97,9 @@ fn names_and_addresses_of_both_families_reach_their_hosts() {
                 assert_eq!(TcpStream::connect(address).await.unwrap_err().kind(), error, "{address}");
             }
             tokio::task::spawn_local(echo());
-            sleep(ms(1)).await;
-            let start = Instant::now();
+            sleep(ms(100)).await;
             for address in ["localhost:7", "[::1]:7", "client:7"] {
-                assert_eq!((ping(&mut TcpStream::connect(address).await?).await?, start.elapsed()), (1, ms(0)));
+                assert_eq!(ping(&mut TcpStream::connect(address).await?).await?, 1);
             }
             Ok(())
         });

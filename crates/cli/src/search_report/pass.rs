@@ -59,10 +59,10 @@ pub(super) fn lines(found: &Found) -> Vec<String> {
     }
     let mut rows = vec![("Checked", checked.trim_start_matches("; ").to_string())];
     // The table and its basis say this of a Compose file.
-    if found.table.is_none() && summary.seeds > 0 {
-        let (tried, untried) = tried_and_not(found);
-        rows.extend([("Tried", tried.join("; ")), ("Not tried", untried.join("; "))]);
-    }
+    let (tried, mut untried) =
+        if found.table.is_none() && summary.seeds > 0 { tried_and_not(found) } else { Default::default() };
+    untried.extend(summary.hidden_races);
+    rows.extend([("Tried", tried.join("; ")), ("Not tried", untried.join("; "))]);
     let abandoned =
         (summary.abandoned > 0).then(|| format!("{} with too many events", output::plural(summary.abandoned, "run")));
     rows.extend([

@@ -12,8 +12,8 @@ use crate::{Program, ProgramKind};
 
 #[starlark_module]
 pub(super) fn functions(builder: &mut GlobalsBuilder) {
-    /// A protocol class written with the Python SDK: `file.py` or `file.py:Class`. With `isolate`, each
-    /// asyncio host is a process of its own.
+    /// A protocol class written with the Python SDK: `file.py` or `file.py:Class`. Each asyncio host is a
+    /// process of its own, whatever `isolate` says.
     fn python(
         file: &str,
         #[starlark(require = named)] folder: Option<&str>,

@@ -11,7 +11,7 @@ use super::prelude::*;
 use super::process::credentials::Credentials;
 use super::process::{OUTSIDE, Process, Thread};
 use super::scheduler::{Jitter, Priorities, Scheduler};
-use super::{Container, Guest, NewThread, Privileges};
+use super::{Container, Guest, Privileges};
 use crate::driver::{Boot, Clocks};
 use crate::fs::{FileSystem, Owner, ROOT, Record, SetUpFiles};
 use crate::net::{Addresses, Network};
@@ -53,34 +53,21 @@ pub struct MachineSpec {
     pub tenant: Tenant,
 }
 
-/// What a host runs.
-#[derive(Clone)]
-pub enum Tenant {
-    /// Real processes under a [`Tracer`](super::Tracer), which [`Kernel::start_command`] starts.
-    Programs {
-        /// The absolute paths and the contents of the files with which the host starts.
-        files: Vec<(String, String)>,
-        /// Further ones. They do not replace those of `files`.
-        copies: Arc<[InitialFile]>,
-        /// Whether the command runs as root, and not as the ordinary user 1000.
-        is_root: bool,
-        /// Whether threads are sometimes late, as on a busy machine, and epoll lists ready files in any order.
-        has_jitter: bool,
-        /// Set if the lower layer is an image, which then has all files. `is_root` must be set too.
-        container: Option<Arc<Container>>,
-        /// The addresses of all hosts.
-        addresses: Addresses,
-    },
-    /// Threads in a real process that all hosts share. They have no children, signal handlers or mapped files.
-    Threads {
-        /// The first thread.
-        main: NewThread,
-        /// The lowest descriptor after the standard streams. Each host has a range of its own, so that a descriptor
-        /// that has leaked from another is noticed.
-        first_descriptor: i32,
-        /// Whether a thread can lose its turn at a call that does not wait. If not, it may hold real locks.
-        is_preemptive: bool,
-    },
+/// What a host runs: real processes under a [`Tracer`](super::Tracer), which [`Kernel::start_command`] starts.
+#[derive(Clone, Default)]
+pub struct Tenant {
+    /// The absolute paths and the contents of the files with which the host starts.
+    pub files: Vec<(String, String)>,
+    /// Further ones. They do not replace those of `files`.
+    pub copies: Arc<[InitialFile]>,
+    /// Whether the command runs as root, and not as the ordinary user 1000.
+    pub is_root: bool,
+    /// Whether threads are sometimes late, as on a busy machine, and epoll lists ready files in any order.
+    pub has_jitter: bool,
+    /// Set if the lower layer is an image, which then has all files. `is_root` must be set too.
+    pub container: Option<Arc<Container>>,
+    /// The addresses of all hosts.
+    pub addresses: Addresses,
 }
 
 /// What a host's next life needs besides its journal, such as what its processes had stored in mapped files.
@@ -96,16 +83,12 @@ pub struct Remains {
 }
 
 impl MachineSpec {
-    pub(super) fn runs_programs(&self) -> bool {
-        matches!(self.tenant, Tenant::Programs { .. })
-    }
-
     pub(super) fn container(&self) -> Option<Arc<Container>> {
-        if let Tenant::Programs { container, .. } = &self.tenant { container.clone() } else { None }
+        self.tenant.container.clone()
     }
 
     fn owner(&self) -> Owner {
-        if matches!(self.tenant, Tenant::Programs { is_root: true, .. }) { Owner::ROOT } else { Owner::USER }
+        if self.tenant.is_root { Owner::ROOT } else { Owner::USER }
     }
 
     fn initial_files(&self, boot: &Boot) -> FileSystem {
@@ -113,9 +96,7 @@ impl MachineSpec {
         if let Some(container) = self.container() {
             return container.initial_files(situation);
         }
-        let Tenant::Programs { files, copies, .. } = &self.tenant else {
-            return FileSystem::new(&[], self.owner(), situation);
-        };
+        let Tenant { files, copies, .. } = &self.tenant;
         let tmpfs = situation.has(Behaviour::SharedMemoryFolder).then(|| ("/run/shm/".into(), String::new()));
         let mut files = FileSystem::new(&[files, tmpfs.as_slice()].concat(), self.owner(), situation);
         files.add_initial(copies.iter().map(|copy| (&*copy.path, &*copy.contents)));
@@ -150,12 +131,11 @@ impl Kernel {
             files.journal = remains.records;
         }
         let losses = files.mount(boot.situation.ending, boot.power_cut_seed);
-        let is_preemptive = !matches!(machine.tenant, Tenant::Threads { is_preemptive: false, .. });
         let mut rng = boot.rng;
         let mut kernel = Self {
             network: Network::new(machine.number, machine.hosts, Rng::new(rng.next_u64())),
             entropy: Rng::new(rng.next_u64()),
-            scheduler: Scheduler::new(&mut rng, is_preemptive),
+            scheduler: Scheduler::new(&mut rng),
             boot_id: rng.next_u64(),
             machine,
             files,
@@ -184,20 +164,10 @@ impl Kernel {
         };
         kernel.sharing.power_cut = (boot.situation.ending == Ending::PowerCut).then_some(boot.power_cut_seed);
         kernel.sharing.powerless = boot.situation.powerless;
-        if let Tenant::Programs { addresses, .. } = &kernel.machine.tenant {
-            kernel.network.addresses = addresses.clone();
-        }
-        if let Tenant::Programs { has_jitter: true, .. } = kernel.machine.tenant {
+        kernel.network.addresses = kernel.machine.tenant.addresses.clone();
+        if kernel.machine.tenant.has_jitter {
             kernel.scheduler.jitter = Some(Jitter::draw(&mut rng));
             kernel.scheduler.priorities = kernel.has(Behaviour::ThreadPriorities).then(|| Priorities::draw(&mut rng));
-        }
-        if let Tenant::Threads { main, first_descriptor, .. } = kernel.machine.tenant {
-            // The range of descriptors tells the hosts and their lives apart, so it serves for the process id too.
-            let pid = first_descriptor.cast_unsigned() / super::file::DESCRIPTORS_PER_HOST;
-            kernel.add_first_process(pid, main, ROOT);
-            kernel.processes[pid].descriptors.number_from(first_descriptor);
-            // The runtimes of Rust and Python have done this in the real process.
-            kernel.processes[pid].signals.ignore(libc::SIGPIPE);
         }
         kernel
     }
@@ -250,7 +220,7 @@ impl Kernel {
         command: &[String],
         environment: &[String],
     ) -> Result<(), Errno> {
-        self.add_process(pid, NewThread { id: pid, exit_word: 0 }, self.home());
+        self.add_process(pid);
         // The id before its own may be that of one of the server's groups.
         (self.processes[pid].group, self.processes[pid].session) = (pid, pid);
         if self.isolation.is_some() {
@@ -284,16 +254,13 @@ impl Kernel {
     }
 
     pub(super) fn add_command_process(&mut self, pid: Pid) {
-        self.add_first_process(pid, NewThread { id: pid, exit_word: 0 }, self.home());
-    }
-
-    fn add_first_process(&mut self, pid: Pid, main: NewThread, directory: Node) {
         self.first_pid = pid;
-        self.add_process(pid, main, directory);
-        self.open_standard_streams(pid, self.machine.runs_programs(), [1, 2]);
+        self.add_process(pid);
+        self.open_standard_streams(pid, true, [1, 2]);
     }
 
-    fn add_process(&mut self, pid: Pid, main: NewThread, directory: Node) {
+    fn add_process(&mut self, pid: Pid) {
+        let directory = self.home();
         self.last_id = pid;
         let process = Process::first(
             pid,
@@ -305,7 +272,7 @@ impl Kernel {
             self.hold(&place);
         }
         self.processes.insert(pid, process);
-        self.threads.insert(main.id, Thread::new(pid, main.exit_word));
+        self.threads.insert(pid, Thread::new(pid, 0));
     }
 
     /// Draws the further choices of the scheduler and the network from another stream.

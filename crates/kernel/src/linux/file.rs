@@ -27,7 +27,7 @@ use super::prelude::*;
 use super::signal::{SignalSet, Target};
 use super::socket;
 use super::vfs::Place;
-pub use descriptors::{DESCRIPTORS_PER_HOST, Descriptors};
+pub use descriptors::Descriptors;
 pub use sync::SyncJob;
 
 /// The number of an open file description. Numbers are not reused.

@@ -63,7 +63,7 @@ pub trait Guest {
         None
     }
 
-    /// Returns the control over real processes, if the guest consists of [whole programs](super::Tenant::Programs).
+    /// Returns the control over real processes, which only the guest of a unit test lacks.
     fn tracer(&mut self) -> Option<&mut dyn Tracer> {
         None
     }
@@ -270,8 +270,6 @@ impl Completion {
 pub enum Step {
     /// It made a system call.
     Call(Call),
-    /// It started a thread without the kernel, and that thread's id is its result.
-    Spawned(NewThread),
     /// An instruction has caused a signal.
     Fault {
         /// The signal's number.
@@ -306,15 +304,6 @@ impl Call {
     pub fn new(number: i64, arguments: &[u64]) -> Self {
         Self(number, std::array::from_fn(|index| arguments.get(index).copied().unwrap_or(0)))
     }
-}
-
-/// A thread that has not run yet.
-#[derive(Clone, Copy)]
-pub struct NewThread {
-    /// Its positive id.
-    pub id: Tid,
-    /// The address that is cleared when it exits (`CLONE_CHILD_CLEARTID`), or 0.
-    pub exit_word: u64,
 }
 
 /// Why a program cannot go on.

@@ -20,10 +20,8 @@ pub use priorities::Priorities;
 const STICKINESS: [f64; 3] = [0.0, 0.8, 0.99];
 
 /// A host that takes this many steps without becoming idle is charged some virtual time. That time doubles while it stays
-/// busy, so that a loop that waits for the clock ends, and one that never ends is cheap to simulate. A traced program's
-/// steps cost more, so it gets fewer.
-const BUSY_STEPS: u32 = 20_000;
-const BUSY_STEPS_OF_PROGRAMS: u32 = 2_000;
+/// busy, so that a loop that waits for the clock ends, and one that never ends is cheap to simulate.
+const BUSY_STEPS: u32 = 2_000;
 const BUSY_TIME_MAX: u64 = 128 * MILLISECOND;
 
 /// The time for which a host may stand still after it has changed a file. Otherwise all calls of a step would happen at
@@ -79,14 +77,14 @@ pub struct Scheduler {
 }
 
 impl Scheduler {
-    pub fn new(rng: &mut Rng, is_preemptive: bool) -> Self {
+    pub fn new(rng: &mut Rng) -> Self {
         let seed = rng.next_u64();
         let stickiness = STICKINESS[rng.below(STICKINESS.len() as u64) as usize];
         Self {
             rng: Rng::new(seed),
             seed,
             instant: None,
-            stickiness: if is_preemptive { stickiness } else { 1.0 },
+            stickiness,
             jitter: None,
             priorities: None,
             last: None,
@@ -105,7 +103,7 @@ impl Scheduler {
 
     pub fn reseed(&mut self, rng: &mut Rng) {
         Self { rng: self.rng, seed: self.seed, instant: self.instant, stickiness: self.stickiness, .. } =
-            Self::new(rng, self.stickiness < 1.0);
+            Self::new(rng);
     }
 
     pub fn draw_sync_time(&mut self) -> u64 {
@@ -147,6 +145,12 @@ impl Kernel {
         self.scheduler.is_frozen = is_frozen;
     }
 
+    /// Whether a thread exists, and is neither stopped nor frozen.
+    #[must_use]
+    pub fn is_scheduled(&self, tid: Tid) -> bool {
+        !self.scheduler.is_frozen && self.threads.get(&tid).is_some_and(|thread| !thread.is_stopped)
+    }
+
     /// Runs the threads until all of them wait, or the host stands still.
     pub(super) fn run_threads(&mut self, guest: &mut dyn Guest) -> Result<(), Stop> {
         if self.clocks.monotonic >= self.scheduler.busy_until && !self.scheduler.is_frozen {
@@ -160,7 +164,7 @@ impl Kernel {
 
     /// Returns the time for which the host then stands still.
     fn run_until_pause(&mut self, guest: &mut dyn Guest) -> Result<u64, Stop> {
-        self.scheduler.steps_left = if self.machine.runs_programs() { BUSY_STEPS_OF_PROGRAMS } else { BUSY_STEPS };
+        self.scheduler.steps_left = BUSY_STEPS;
         while self.scheduler.steps_left > 0 {
             self.scheduler.steps_left -= 1;
             self.settle(guest)?;
@@ -333,11 +337,6 @@ impl Context<'_> {
                     self.perform(call)?;
                 }
             }
-            Step::Spawned(new) => {
-                let thread = self.thread().child(self.pid, new.exit_word);
-                self.kernel.threads.insert(new.id, thread);
-                self.set_state(State::Ready(Completion::Return(new.id.into())));
-            }
             Step::Fault { signal, code } => self.handle_fault(signal, code)?,
             Step::Spinning => self.spin(),
             Step::SwitchPoint { passes, .. } => self.pass_switch_point(passes),
@@ -417,7 +416,7 @@ impl Context<'_> {
     /// Returns the timeout of a poll that has found nothing. Those of a program that never waits take more and more
     /// time, which makes it cheap to simulate.
     pub fn slow_down_polling(&mut self, timeout: Timeout) -> Timeout {
-        if timeout != Timeout::After(0) || !self.kernel.machine.runs_programs() {
+        if timeout != Timeout::After(0) {
             self.thread_mut().empty_polls = 0;
             return timeout;
         }
@@ -432,7 +431,7 @@ pub fn sys_sched_yield(cx: &mut Context<'_>) -> Result<State> {
     cx.kernel.scheduler.last = None;
     cx.kernel.scheduler.priorities.iter_mut().for_each(|priorities| priorities.give_way(cx.tid));
     cx.thread_mut().yields += 1;
-    Ok(match cx.thread().yields.checked_sub(FREE_YIELDS).filter(|_| cx.kernel.machine.runs_programs()) {
+    Ok(match cx.thread().yields.checked_sub(FREE_YIELDS) {
         Some(round) => cx.yielding(Completion::Return(0), back_off(round, POLL_DELAY_MAX)),
         None => State::Ready(Completion::Return(0)),
     })

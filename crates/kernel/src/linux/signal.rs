@@ -97,10 +97,6 @@ impl ProcessSignals {
         }
     }
 
-    pub fn ignore(&mut self, signal: i32) {
-        self.actions.insert(signal, SignalAction { handler: libc::SIG_IGN as u64, ..Zeroable::zeroed() });
-    }
-
     /// execve(2): ignored signals stay so, and all others return to their default.
     pub fn reset_handlers(&mut self) {
         self.actions.retain(|_, action| action.is_ignore());

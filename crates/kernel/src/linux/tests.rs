@@ -6,12 +6,13 @@ use libc::*;
 use rumormill_core::Rng;
 use rumormill_core::plan::Situation;
 
-use super::{Call, Completion, Guest, Kernel, MachineSpec, NewThread, Pid, Remains, Step, Stop, Tenant, Tid};
+use super::process::Thread;
+use super::{Call, Completion, Guest, Kernel, MachineSpec, Pid, Remains, Step, Stop, Tenant, Tid};
 use crate::driver::{Boot, Clocks, Input};
 use crate::{Errno, SECOND};
 
 /// The first descriptor, and two places in memory. A path is at the first.
-const FD: u64 = 8192;
+const FD: u64 = 3;
 const PATH: u64 = 8;
 const DATA: u64 = 64;
 
@@ -19,7 +20,6 @@ const DATA: u64 = 64;
 #[derive(Clone, Default)]
 struct Script {
     memory: Vec<u8>,
-    has_spawned: bool,
     next: BTreeMap<Tid, Call>,
     /// The result of each thread's last call, once it has one.
     results: BTreeMap<Tid, Option<i64>>,
@@ -28,9 +28,6 @@ struct Script {
 impl Guest for Script {
     fn resume(&mut self, thread: Tid, completion: Completion) -> Step {
         self.results.entry(thread).or_default().get_or_insert(completion.value());
-        if !std::mem::replace(&mut self.has_spawned, true) {
-            return Step::Spawned(NewThread { id: 2, exit_word: 0 });
-        }
         let Some(call) = self.next.remove(&thread) else { return Step::Parked };
         self.results.insert(thread, None);
         Step::Call(call)
@@ -66,17 +63,16 @@ struct TestHost {
 
 impl TestHost {
     fn new() -> Self {
-        let tenant = Tenant::Threads {
-            main: NewThread { id: 1, exit_word: 0 },
-            first_descriptor: FD as i32,
-            is_preemptive: true,
-        };
+        let tenant = Tenant::default();
         let machine =
             MachineSpec { number: 1, hosts: 1, name: "a".into(), disk_bytes: 1 << 20, has_disk_errors: false, tenant };
         let boot = Boot { journal: Vec::new(), situation: Situation::default(), power_cut_seed: 0, rng: Rng::new(1) };
         let mut script = Script { memory: vec![0; 1024], ..Script::default() };
         script.memory[PATH as usize] = b'f';
-        Self { kernel: Kernel::boot(machine, boot, Remains::default()), script }
+        let mut kernel = Kernel::boot(machine, boot, Remains::default());
+        kernel.add_command_process(1);
+        kernel.threads.insert(2, Thread::new(1, 0));
+        Self { kernel, script }
     }
 
     /// Returns the call's result, or `None` while it is blocked.
@@ -115,6 +111,8 @@ fn a_clone_goes_on_independently_even_within_a_blocked_call() {
 #[test]
 fn a_blocked_call_keeps_its_file_open() {
     let mut host = TestHost::new();
+    host.script.write(0, DATA, &SIG_IGN.to_ne_bytes()).unwrap();
+    host.call(SYS_rt_sigaction, &[SIGPIPE as u64, DATA, 0, 8]);
     host.call(SYS_pipe, &[DATA]);
     host.try_call(2, SYS_read, &[FD, DATA, 9]).unwrap();
     host.call(SYS_close, &[FD]);

@@ -81,10 +81,8 @@ impl Context<'_> {
     }
 
     fn look_at(&mut self, clock: Clock) -> u64 {
-        if self.kernel.machine.runs_programs() {
-            let time = 1 + self.kernel.scheduler.rng.below(CLOCK_READ_MAX);
-            self.kernel.spend(time);
-        }
+        let time = 1 + self.kernel.scheduler.rng.below(CLOCK_READ_MAX);
+        self.kernel.spend(time);
         self.kernel.read_clock(clock)
     }
 }

@@ -19,7 +19,7 @@ pub(super) struct Extensions {
     pub(super) accepts_calls: bool,
     /// Whether the child can hold several runs at once, and accepts further commands before it has replied to a query.
     pub(super) interleaves: bool,
-    /// Whether each peer is a process on a simulated machine.
+    /// Whether each peer is a process on a simulated machine. Without `hosted`, the child asks to be started confined.
     pub(super) machines: bool,
     /// Whether the child answers [`ExtraCommand::Key`].
     pub(super) keys: bool,
@@ -34,6 +34,8 @@ pub(super) struct HostedProgram {
     pub(super) target: String,
     pub(super) variables: BTreeMap<String, String>,
     pub(super) greeting: String,
+    /// Why the search ends if a host misses a variable of this name. The empty name stands for a listing of all.
+    pub(super) withheld: BTreeMap<String, String>,
 }
 
 /// The reply to [`ExtraCommand::Key`].

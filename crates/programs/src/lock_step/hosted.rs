@@ -1,5 +1,6 @@
 //! Runs a peer of a lock-step child as a supervised process. The child only checks the states that it reports.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,12 +23,17 @@ use crate::{HostState, python};
 const RESTART_ADVICE: &str = "\nIf it relies on being restarted, add to its class: restart_policy = \"on-failure\"";
 
 /// The supervisors of a program's hosts.
-pub(super) struct Supervisors(Arc<Deployment>);
+pub(super) struct Supervisors {
+    deployment: Arc<Deployment>,
+    /// See [`HostedProgram::withheld`].
+    withheld: Arc<BTreeMap<String, String>>,
+}
 
 /// The hosts of one run.
 pub(super) struct Hosts {
     config: rumormill_supervisor::Config,
     parameters: Parameters,
+    withheld: Arc<BTreeMap<String, String>>,
 }
 
 pub(super) struct Process {
@@ -49,6 +55,8 @@ enum Command {
 enum Report {
     State(Value),
     Returned,
+    /// The variables that the program has looked for in vain.
+    Missed(Vec<String>),
 }
 
 /// Returns the files of a program's hosts, and the program with the paths that it has there.
@@ -72,7 +80,8 @@ fn with_fixed_paths(program: &HostedProgram) -> (Installation, HostedProgram) {
         *folders = Vec::from_iter(folders.split(':').map(in_host)).join(":");
     }
     let (interpreter, target) = (in_host(&program.interpreter), in_host(&program.target));
-    let fixed = HostedProgram { interpreter, target, variables, greeting: greeting.to_string() };
+    let withheld = program.withheld.clone();
+    let fixed = HostedProgram { interpreter, target, variables, greeting: greeting.to_string(), withheld };
     (installation.showing(&imported), fixed)
 }
 
@@ -91,7 +100,7 @@ impl Supervisors {
         // The child has named all that a host needs. Other variables would move its objects, and so reorder sets.
         programs.install(installation);
         programs.set_snapshot_memory(snapshot_memory);
-        Self(programs.into())
+        Self { deployment: programs.into(), withheld: program.withheld.into() }
     }
 
     pub(super) fn hosts(&self, parameters: &Parameters, has_disk_errors: bool) -> Result<Hosts, ParameterError> {
@@ -101,11 +110,12 @@ impl Supervisors {
             return Err(ParameterError::Range { name: "peers".into(), why });
         }
         let names: Vec<String> = (1..=peers).map(|number| format!("n{number}")).collect();
-        Ok(Hosts { config: self.0.config_of(&names, has_disk_errors)?, parameters: parameters.clone() })
+        let config = self.deployment.config_of(&names, has_disk_errors)?;
+        Ok(Hosts { config, parameters: parameters.clone(), withheld: Arc::clone(&self.withheld) })
     }
 
     pub(super) fn snapshot_obstacles(&self) -> Vec<String> {
-        self.0.snapshot_obstacles()
+        self.deployment.snapshot_obstacles()
     }
 }
 
@@ -156,6 +166,11 @@ impl Process {
             for report in reports {
                 match serde_json::from_str(&report) {
                     Ok(Report::State(new)) => state = Some(new),
+                    Ok(Report::Missed(names)) => {
+                        if let Some(why) = names.iter().find_map(|name| hosts.withheld.get(name)) {
+                            return Err(Complaint::invalid(format!("n{} {why}", self.number)));
+                        }
+                    }
                     // A real process would exit with its `main`.
                     Ok(Report::Returned) => {
                         next = self.is_stopping.then_some(Stimulus::Timer(rumormill_supervisor::Timer::StopTimeout))

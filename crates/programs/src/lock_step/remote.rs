@@ -24,7 +24,6 @@ use serde_json::Value;
 use super::connection::Inquiry;
 use super::extensions::Keyed;
 use super::hosted::{Hosts, Process};
-use super::legacy::SharedMachine;
 use super::values::{Message, Text, Timer};
 use super::{ChildPool, Object, interleave, lock};
 
@@ -33,9 +32,8 @@ pub struct Config {
     pub(super) host: Arc<ChildPool>,
     pub(super) object: Object,
     batches: bool,
-    pub(super) peers: u32,
     /// Whether the disks of simulated machines can fail.
-    pub(super) has_disk_errors: bool,
+    has_disk_errors: bool,
     /// The processes of the peers, if they have their own.
     hosts: Option<Hosts>,
 }
@@ -51,9 +49,8 @@ impl ChildPool {
         lock(&object.child).is_interactive = false;
         lock(&object.child).may_watch = true;
         let batches = may_batch && self.hello.batches && !interleave::is_active();
-        let peers = parameters.peers().unwrap_or(0);
         let has_disk_errors = parameters.flag("disk_errors") == Ok(true);
-        Config { host: Arc::clone(self), object, batches, peers, has_disk_errors, hosts: None }.load(parameters)
+        Config { host: Arc::clone(self), object, batches, has_disk_errors, hosts: None }.load(parameters)
     }
 }
 
@@ -74,8 +71,7 @@ impl Config {
 
     fn load(mut self, parameters: &Parameters) -> Result<Self, ParameterError> {
         let supervisors = self.host.supervisors.as_ref();
-        self.hosts =
-            supervisors.map(|(supervisors, _)| supervisors.hosts(parameters, self.has_disk_errors)).transpose()?;
+        self.hosts = supervisors.map(|supervisors| supervisors.hosts(parameters, self.has_disk_errors)).transpose()?;
         let Err(text) = self.object.call(&Command::Configure(self.object.handle, Cow::Borrowed(parameters))) else {
             return Ok(self);
         };
@@ -96,7 +92,6 @@ pub struct Remote {
     announced: Option<(u64, u64)>,
     number: u32,
     /// A program that has machines refuses to copy its peers, so a clone never uses this.
-    machine: Option<Arc<Mutex<SharedMachine>>>,
     process: Option<Arc<Mutex<Process>>>,
 }
 
@@ -174,11 +169,8 @@ impl Remote {
 
     /// Runs the peer's machine, and returns whether it has one.
     fn run_machine(&self, cx: &mut Context<'_, Self>, input: Input<'_>) -> bool {
-        let reply = match (&self.machine, self.process.as_ref().zip(cx.config.hosts.as_ref())) {
-            (Some(machine), _) => lock(machine).activate(cx, &self.object, input),
-            (_, Some((process, hosts))) => lock(process).activate(cx, hosts, &self.object, input),
-            _ => return false,
-        };
+        let (Some(process), Some(hosts)) = (&self.process, &cx.config.hosts) else { return false };
+        let reply = lock(process).activate(cx, hosts, &self.object, input);
         apply_reply(cx, reply);
         true
     }
@@ -215,7 +207,7 @@ fn entries(cx: &Context<'_, Remote>, prefix: &[u8]) -> Vec<(Octets, Octets)> {
     entries
 }
 
-pub(super) fn answer(cx: &Context<'_, Remote>, inquiry: Inquiry) -> Vec<Octets> {
+fn answer(cx: &Context<'_, Remote>, inquiry: Inquiry) -> Vec<Octets> {
     let query = match inquiry {
         Inquiry::Query(query) => query,
         Inquiry::FaultPoint(name) => return cx.fault_point(&name).then(|| Octets(Vec::new())).into_iter().collect(),
@@ -292,9 +284,6 @@ impl Protocol for Remote {
         self.activate(cx, |peer, now, rng| Command::Start(peer, now, rng, disk));
         if cx.config.hosts.is_some() {
             self.process = Some(Arc::new(Process::new(cx, self.number).into()));
-        } else if cx.config.host.has_machines() {
-            self.machine =
-                Some(Arc::new(SharedMachine::boot(cx, self.number).unwrap_or_else(|refusal| refusal.raise()).into()));
         }
         self.run_machine(cx, Input::Start);
     }
@@ -344,7 +333,7 @@ impl Launch for Remote {
         let peer = object.handle;
         let number = init.seat.peerid;
         object.push(&Command::New { peer, config: config.object.handle, number, random: init.rng });
-        Self { object, environment: (0, 0), announced: None, number, machine: None, process: None }
+        Self { object, environment: (0, 0), announced: None, number, process: None }
     }
 
     fn request_with(config: &Config, text: &str) -> Option<Text> {

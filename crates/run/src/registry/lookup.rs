@@ -106,7 +106,7 @@ impl Workbench {
         let files =
             entries.into_iter().filter_map(|entry| entry.experiment.ok()).filter(|file| file.protocol == protocol);
         let loaded = self.registry.programs.lock().unwrap_or_else(PoisonError::into_inner).get(protocol).cloned();
-        let programs = files.filter_map(|file| file.isolated_as_in(source).ok()?.program());
+        let programs = files.filter_map(|file| file.program());
         programs.chain(loaded).next().map(Some).ok_or_else(|| {
             Problem::new(format!(
                 "no known experiment file names the program {protocol}, and a recorded run cannot start one"

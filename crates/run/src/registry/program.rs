@@ -65,9 +65,10 @@ pub(super) fn load(
     };
     Program::mask_inherited_secrets();
     let timeout = timeout.unwrap_or(TIMEOUT);
-    let host = invocation.map(|invocation| match program.arguments.get(Program::ISOLATE) {
-        Some(_) => ChildPool::start_isolated(invocation, timeout, snapshot_memory),
-        None => ChildPool::start(invocation, timeout),
+    let expects_hosts = program.arguments.contains_key(Program::ISOLATE);
+    let host = invocation.map(|invocation| match program.kind {
+        ProgramKind::Python => ChildPool::start_python(invocation, timeout, snapshot_memory, expects_hosts),
+        _ => ChildPool::start(invocation, timeout),
     });
     let host = host.transpose()?;
     Ok(Arc::new(External { program, host }))
@@ -238,12 +239,14 @@ impl Runnable for External {
         let may_batch = allow_batches(&chosen) && coverage.is_empty();
         let (has_machines, has_keys) = (host.has_machines(), host.has_keys());
         let [searcher, interleaver] = [Arc::clone(&host), Arc::clone(&host)];
-        let cold = host.is_isolated().then(|| Arc::clone(&host));
+        let cold = has_machines.then(|| Arc::clone(&host));
         let configure = move |parameters: &Parameters| host.config(parameters, may_batch).map(Config::reusing);
         let subject = Subject::new(chosen).configured_by(configure, &own).sampling(&RUNTIME_PROPERTIES);
         let subject = subject.searched_through(move || searcher.search_channel());
         let subject = subject.interleaved_by(move |width, job| interleaver.interleave(width, job));
         let subject = if has_machines { subject.hiding_idle_steps() } else { subject };
+        let was_shared = has_machines && !self.program.arguments.contains_key(Program::ISOLATE);
+        let subject = if was_shared { subject.formerly_shared() } else { subject };
         let subject = if has_keys { subject.identified_by::<Remote>(Remote::identify) } else { subject };
         let subject = subject.with_coverage(coverage).in_child_process(|state| state.downcast_ref().map(Remote::tree));
         Some(match cold {

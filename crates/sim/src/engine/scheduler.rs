@@ -80,7 +80,7 @@ impl Scheduler {
         if self.ended.is_some() {
             return Step::End;
         }
-        let limit = self.time_limit.max(shards[0].overtime);
+        let limit = self.time_limit.max(shards[0].overtime).max(shards[0].delayed_end);
         if let Some(end) = self.window {
             return self.window(end, until, limit);
         }
@@ -94,13 +94,14 @@ impl Scheduler {
         }
         let expected: u32 = shards.iter().map(|shard| shard.expected).sum();
         let done: u32 = shards.iter().map(|shard| shard.done).sum();
-        if self.stop == StopRule::TargetsMet && done == expected && !shards[0].waits {
+        let next = shards.iter().filter_map(|shard| shard.next_bucket).min();
+        let is_delayed = next.is_some_and(|next| next << BUCKET_BITS < shards[0].delayed_end);
+        if self.stop == StopRule::TargetsMet && done == expected && !shards[0].waits && !is_delayed {
             self.all_down = expected == 0;
             let outcome = if self.all_down { Outcome::Failed } else { Outcome::Completed };
             let done_at = shards.iter().map(|shard| shard.done_at).max().unwrap_or(0);
             return self.end(outcome, if self.all_down { over } else { done_at });
         }
-        let next = shards.iter().filter_map(|shard| shard.next_bucket).min();
         match next.filter(|next| next << BUCKET_BITS <= limit) {
             Some(next) if next << BUCKET_BITS <= until => {
                 self.window((next / self.width + 1) * self.width, until, limit)

@@ -49,6 +49,9 @@ pub struct Summary {
     /// What limits the verdict or the speed of a test.
     #[serde(skip)]
     pub warnings: Vec<String>,
+    /// The races that this machine or this build cannot show, with the reason.
+    #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
+    pub hidden_races: Option<&'static str>,
 }
 
 impl Summary {
@@ -111,6 +114,9 @@ impl fmt::Display for Summary {
             labels(properties),
             self.exercised()
         )?;
+        if let Some(races) = self.hidden_races {
+            write!(f, "\nNot tried: {races}")?;
+        }
         self.warnings.iter().try_for_each(|warning| write!(f, "\nwarning: {warning}"))
     }
 }

@@ -296,6 +296,8 @@ impl Model<'_> {
             command: &|| None,
             situation: Default::default(),
             delays_stop: &false.into(),
+            delay_end: &|| {},
+            is_past_end: false,
             has_read: Cell::new(false),
         };
         let mut rng = Rng::new(self.samples[choice.sample].into());

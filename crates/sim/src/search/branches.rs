@@ -1,7 +1,7 @@
 //! Runs the branches from one moment.
 //!
-//! A branch clones the state if the protocol is `Clone`, forks the process if the job has one of its own, and else
-//! replays the run. Hosts then take all but their last activations from a cache.
+//! A branch clones the state if the protocol is `Clone`, and else replays the run. Hosts then take all but their last
+//! activations from a cache.
 
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::facts::Symptom;
@@ -9,11 +9,11 @@ use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::property::Violation;
 use rumormill_core::{Duration, Instant, Outcome, Rng};
 
+use super::Case;
 use super::corpus::Path;
 use super::jobs::{JobOutput, Worker, fault_window, reached_by, take_turn};
 use super::part::Failed;
 use super::subject::{advance, advance_within, reason};
-use super::{Case, Fork};
 use crate::Settings;
 use crate::director::{Director, Style, Turn};
 use crate::draws::part_of;
@@ -41,14 +41,8 @@ impl Worker<'_> {
                 None => break,
             };
             run.shards[0].event_limit = run.events() + events_max;
-            let diverge = |run: &mut CheckedEngine, output: &mut JobOutput| self.diverge(run, path, turn, work, output);
-            let goes_on = if let Some(fork_process) = self.fork.filter(|_| left > 0) {
-                in_fork(fork_process, output, |output| diverge(&mut run, output)).inspect(|()| trunk = Some(run))
-            } else {
-                trunk = self.search.subject.clone.filter(|_| left > 0).and_then(|clone| copy(&run, clone));
-                diverge(&mut run, output)
-            };
-            if goes_on.is_none() {
+            trunk = self.search.subject.clone.filter(|_| left > 0).and_then(|clone| copy(&run, clone));
+            if self.diverge(&mut run, path, turn, work, output).is_none() {
                 break;
             }
         }
@@ -153,17 +147,6 @@ impl Worker<'_> {
         output.totals.abandoned += 1;
         None
     }
-}
-
-/// Calls a function in a copy of this process, and takes over its changes to the output.
-fn in_fork(fork: Fork, output: &mut JobOutput, mut call: impl FnMut(&mut JobOutput) -> Option<()>) -> Option<()> {
-    let result = fork(&mut || postcard::to_vec(&(call(output), &*output)).unwrap_or_default());
-    let Some((returned, changed)) = result.and_then(|result| postcard::from_bytes(&result).ok()) else {
-        output.is_incomplete = true;
-        return None;
-    };
-    *output = changed;
-    returned
 }
 
 /// Clones a run with its monitors. Returns `None` if a monitor cannot be cloned.

@@ -20,6 +20,9 @@ const FORMAT: u32 = 1;
 /// The properties that the simulator itself checks.
 const GUARDS: [&str; 4] = ["no_panic", "no_livelock", "no_storm", RECOVERS];
 
+/// The protocol of a tokio test. Its failures have the parameter `isolate`, unless its hosts shared a process.
+const TOKIO_HOST: &str = "rumormill_tokio::peer::Host";
+
 /// A saved counterexample.
 #[derive(Serialize, Deserialize)]
 pub struct Case {
@@ -46,6 +49,9 @@ pub struct Case {
     time_limit: Duration,
     stop: StopRule,
     plan: Plan,
+    /// Set if its hosts had processes of their own. Release 0.1.3 did not write it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    isolated: bool,
     /// How often its neighbours have failed, and the events that its faults follow.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) neighbours: Option<Neighbourhood>,
@@ -76,6 +82,7 @@ impl Case {
             time_limit,
             stop,
             plan,
+            isolated: subject.reuses_work(),
             neighbours: None,
         }
     }
@@ -129,6 +136,12 @@ impl Case {
     #[must_use]
     pub fn property(&self) -> Option<&str> {
         self.property.as_deref().filter(|name| !GUARDS.contains(name))
+    }
+
+    /// Whether its hosts shared one process, and so their globals. No run of today has the same conditions.
+    pub(crate) fn had_shared_globals(&self, subject: &Subject) -> bool {
+        let could_share = subject.was_shared || self.protocol.as_deref() == Some(TOKIO_HOST);
+        could_share && !self.isolated && self.parameters.flag("isolate") != Ok(true)
     }
 
     /// Whether a failing run has violated the same property, or like this one none.

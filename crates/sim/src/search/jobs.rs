@@ -4,14 +4,13 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rumormill_core::{Instant, Outcome};
-use serde::{Deserialize, Serialize};
 
 use super::corpus::{Path, Reached};
 use super::liveness::without_faults;
 use super::part::Failed;
 use super::subject::{Purpose, advance, guarded};
 use super::table::Observation;
-use super::{Fork, Search, Subject};
+use super::{Search, Subject};
 use crate::determinism::RERUN_EVERY;
 use crate::director::{Director, Family, Survey, Turn};
 use crate::engine::{CheckedEngine, Control, totals_of};
@@ -32,7 +31,7 @@ pub(crate) fn branch_events_max(seed_events: u64) -> u64 {
     (100 * seed_events).max(100_000)
 }
 
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone)]
 pub(crate) enum Job {
     Seed(u64),
     /// Runs a seed again, with the sampled properties.
@@ -65,7 +64,7 @@ impl Job {
     }
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default)]
 pub(crate) struct JobOutput {
     pub(crate) totals: Summary,
     pub(crate) witnessed: Witnessed,
@@ -82,8 +81,6 @@ pub(crate) struct JobOutput {
     digest: Option<[u64; 2]>,
     /// Whether the time budget has ended a run whose history was already wrong.
     has_cut_suspect: bool,
-    /// Whether the process of a branch has died.
-    pub(crate) is_incomplete: bool,
     pub(crate) row: Option<Observation>,
 }
 
@@ -112,8 +109,6 @@ impl JobOutput {
 pub(crate) struct Worker<'a> {
     pub(crate) search: &'a Search<'a>,
     pub(crate) is_over: &'a (dyn Fn() -> bool + Sync),
-    /// Set in the process of an isolated job, where each branch runs in a fork.
-    pub(crate) fork: Option<Fork>,
 }
 
 impl Worker<'_> {
@@ -153,7 +148,7 @@ impl Worker<'_> {
 
     /// Runs a job. If the time budget ends it just as a violation appears, it gets the time that it needs.
     fn run_despite_budget(&self, job: &Job) -> JobOutput {
-        let output = self.run_isolated(job).unwrap_or_else(|| self.run_here(job));
+        let output = self.run_here(job);
         if !output.has_cut_suspect || self.search.is_cancelled() {
             return output;
         }

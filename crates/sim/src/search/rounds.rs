@@ -72,7 +72,7 @@ pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>, time_budget: 
         && !is_over()
         && let Some(jobs) = planner.next_round(summary.seeds)
     {
-        let worker = Worker { search, is_over: &is_over, fork: None };
+        let worker = Worker { search, is_over: &is_over };
         for mut output in run_jobs(&worker, &queue, &jobs, &mut may_interleave) {
             planner.learn(&mut output);
             summary.add(&mut output.totals);
@@ -117,7 +117,7 @@ fn run_rows(
 ) -> Vec<JobOutput> {
     let shares = if search.opening.shares_time { 2 } else { 1 };
     let is_over = deadline(search, time_budget.map(|budget| budget / shares));
-    let worker = Worker { search, is_over: &is_over, fork: None };
+    let worker = Worker { search, is_over: &is_over };
     let seed = *search.seeds.start();
     let mut outputs: Vec<JobOutput> = Vec::new();
     for round in [Round::Calm, Round::Brief, Round::Long, Round::Pairs] {

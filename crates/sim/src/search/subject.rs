@@ -17,7 +17,6 @@ use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Value};
 
 use super::CodeGuidance;
-use super::isolation::Isolate;
 use crate::engine::{CheckedEngine, Control};
 use crate::panics::catch;
 use crate::shard::activity::names_of;
@@ -53,7 +52,8 @@ pub struct Subject {
     /// Opens a channel to a child process that can run the whole search itself.
     pub(crate) search_channel: Option<Box<SearchChannel>>,
     pub(crate) interleave: Option<Box<Interleave>>,
-    pub(crate) isolate: Option<Arc<Isolate>>,
+    /// Whether an earlier release would have run these hosts in one process.
+    pub(crate) was_shared: bool,
     /// Whether explanations omit the timers and TCP control segments that have no visible effect.
     pub(crate) hides_idle_steps: bool,
     pub(crate) has_races: bool,
@@ -118,7 +118,7 @@ impl Subject {
             cost: super::sizes::cost,
             search_channel: None,
             interleave: None,
-            isolate: None,
+            was_shared: false,
             hides_idle_steps: false,
             has_races: false,
             waits: |_| None,
@@ -184,7 +184,7 @@ impl Subject {
 
     /// Whether the branches from one moment can share the work up to it.
     pub(crate) fn has_snapshots(&self) -> bool {
-        self.clone.is_some() || self.isolate.is_some() || self.reuses_work()
+        self.clone.is_some() || self.reuses_work()
     }
 
     /// Lets a search branch from snapshots. `P` must be the subject's protocol.
@@ -260,14 +260,11 @@ impl Subject {
         Self { interleave: Some(Box::new(run)), ..self }
     }
 
-    /// Lets a search run each job in a fresh process, to which `run` passes the request for [`Subject::run_job`].
+    /// Declares that an earlier release would have run these hosts in one process, so its failures may need that.
     #[doc(hidden)]
     #[must_use]
-    pub fn isolated_by(
-        self,
-        run: impl Fn(&[u8], &dyn Fn() -> bool) -> Option<Vec<u8>> + Send + Sync + 'static,
-    ) -> Self {
-        Self { isolate: Some(Arc::new(run)), shrink_budget: SHRINK_BUDGET / 4, ..self }
+    pub fn formerly_shared(self) -> Self {
+        Self { was_shared: true, ..self }
     }
 
     /// Declares that the peers are simulated machines, whose kernels take steps that an explanation should omit.
@@ -322,7 +319,6 @@ impl Subject {
             coverage: Arc::clone(&self.coverage),
             search_channel: None,
             interleave: None,
-            isolate: self.isolate.clone(),
             code_guidance: self.code_guidance.clone(),
             home: self.home.clone(),
             ..*self

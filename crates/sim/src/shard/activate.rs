@@ -15,6 +15,9 @@ use crate::peers::disk::Held;
 use crate::peers::{HELD, SKEWED, STOPPING, clock};
 use crate::recording::{Kinds, Recording};
 
+/// How long a peer delays the end of a run at a time. A busy or spinning host is activated more often than that.
+const END_DELAY: u64 = 250_000_000;
+
 /// The time, peer and cause of an activation.
 pub(crate) struct Trigger<C> {
     pub(crate) time: u64,
@@ -39,6 +42,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let is_machine_boot = matches!(entry, Entry::Boot) && self.shared.situation.file_system.is_some();
         let powerless = if is_machine_boot { self.powerless() } else { 0 };
         let power_cut_second = if is_machine_boot { self.power_cut_second(index) } else { 0 };
+        let is_past_end = self.delayed_end.get() > time && self.would_be_over(time);
         let cell = &mut self.cells[index];
         let activation = cell.meta.activations;
         cell.meta.activations = activation.wrapping_add(1);
@@ -78,6 +82,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                     ..self.shared.situation
                 },
                 delays_stop: &self.delays_stop,
+                delay_end: &|| self.delayed_end.set(time + END_DELAY),
+                is_past_end,
             },
         };
         let wrote = if F::Recorder::ON {

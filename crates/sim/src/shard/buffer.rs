@@ -217,6 +217,8 @@ pub(crate) struct ShardHost<'a, W> {
     pub(crate) situation: Situation,
     /// Set when the handler delays its graceful stop.
     pub(crate) delays_stop: &'a Cell<bool>,
+    pub(crate) delay_end: &'a dyn Fn(),
+    pub(crate) is_past_end: bool,
 }
 
 impl<W> ShardHost<'_, W> {
@@ -287,6 +289,14 @@ impl<W> Host for ShardHost<'_, W> {
 
     fn delay_stop(&self) {
         self.delays_stop.set(true);
+    }
+
+    fn delay_end(&self) {
+        (self.delay_end)();
+    }
+
+    fn is_past_end(&self) -> bool {
+        self.is_past_end
     }
 
     fn peer_id(&self, number: u32) -> Option<PeerId> {

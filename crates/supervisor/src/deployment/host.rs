@@ -136,7 +136,7 @@ impl HostSpec {
             name: self.hostname.clone(),
             disk_bytes: self.disk_bytes,
             has_disk_errors: self.has_disk_errors,
-            tenant: Tenant::Programs {
+            tenant: Tenant {
                 files,
                 copies: Arc::clone(&self.copies.files),
                 is_root: self.is_root,

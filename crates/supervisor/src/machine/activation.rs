@@ -183,6 +183,8 @@ pub(crate) struct Outcome {
     pub ended_at: u64,
     /// Whether it will go on working without any input.
     pub is_busy: bool,
+    /// The step at which a thread has entered a loop that may be endless, and is still in it.
+    pub oldest_loop: Option<u64>,
     /// Whether [`Cause::End`] could find anything, and what it has found.
     pub may_leave_remains: bool,
     pub remains: Remains,

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::Strike;
-use rumormill_kernel::linux::{Completion, Pid, Step, Tid};
+use rumormill_kernel::linux::{Completion, Kernel, Pid, Step, Tid};
 
-use super::guest::Running;
+use super::guest::{Program, Running};
 use crate::tracer::LOOPS_MAX;
 
 /// The laps of one time slice, and the virtual time that they take.
@@ -33,6 +33,19 @@ pub(crate) struct Preemption {
     heads: BTreeMap<Pid, Vec<u64>>,
     /// How many slices each thread has had since its last system call.
     slices: BTreeMap<Tid, u32>,
+    /// The step since which each thread has been in a loop, whether it is preempted or spins.
+    looping_since: BTreeMap<Tid, u64>,
+}
+
+impl Program {
+    /// Returns the first step of the oldest loop that must end, or else keeps the run from passing. Only a server may
+    /// spin for ever.
+    pub(super) fn oldest_loop(&self, kernel: &Kernel) -> Option<u64> {
+        let Preemption { slices, looping_since, .. } = &self.preemption;
+        let must_end = |thread: &Tid| self.harness.is_some() || slices.contains_key(thread);
+        let loops = looping_since.iter().filter(|(thread, _)| must_end(thread) && kernel.is_scheduled(**thread));
+        loops.map(|(_, step)| *step).min()
+    }
 }
 
 impl Running<'_> {
@@ -46,7 +59,13 @@ impl Running<'_> {
             self.processes.real().limit_laps(thread, &heads, SLICE_LAPS)?;
         }
         let (step, place) = self.resume_past_functions(thread, completion)?;
-        if is_limited && self.processes.real().end_lap_limit(thread)? {
+        let is_preempted = is_limited && self.processes.real().end_lap_limit(thread)?;
+        if is_preempted || matches!(step, Step::Spinning) {
+            self.program.preemption.looping_since.entry(thread).or_insert(self.program.steps);
+        } else {
+            self.program.preemption.looping_since.remove(&thread);
+        }
+        if is_preempted {
             self.program.preemption.slices.insert(thread, slices + 1);
             return Ok((Step::Struck(Strike::Stall(SLICE)), place));
         }

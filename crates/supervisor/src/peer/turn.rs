@@ -72,6 +72,7 @@ impl Supervised {
             }
 
             self.steps = self.steps.max(outcome.steps);
+            self.await_loop(cx, outcome.oldest_loop);
             self.reached.extend(config.deployment.code_coverage.add(std::mem::take(&mut outcome.reached)));
             self.tail.omissions.clone_from(&outcome.recent_omissions);
             let Outcome { mut effects, lines, calls, fate, accepted, failure, is_busy, ended_jobs, .. } = outcome;
@@ -96,6 +97,18 @@ impl Supervised {
                 return;
             }
             ended_jobs.iter().for_each(|(job, end)| self.end_job(cx, job, end));
+        }
+    }
+
+    /// Keeps the run going until a loop has ended or counts as endless. One that begins meanwhile is not awaited, since
+    /// a correct program may always be in some loop.
+    fn await_loop(&mut self, cx: &mut Context<'_, Self>, first_step: Option<u64>) {
+        let Some(first_step) = first_step else { return };
+        if !cx.is_past_end() {
+            self.awaits_loops_before = self.steps;
+        }
+        if first_step < self.awaits_loops_before {
+            cx.delay_end();
         }
     }
 

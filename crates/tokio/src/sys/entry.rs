@@ -1,15 +1,14 @@
-//! Turns the test's executable into a host or a zygote, if its first argument says so.
+//! Turns the test's executable into a host, if its first argument says so.
 
-use std::ffi::{CStr, c_char};
+use std::ffi::{CStr, c_char, c_void};
 
 use super::{Start, exit, original};
 use crate::Setup;
-use crate::legacy::sys::overrides::use_vdso;
-use crate::legacy::sys::zygote;
+use crate::guest;
+use crate::hosted::{Service, ask};
 
-/// The first arguments. The second is the [offset](offset_of) of a [`Setup`].
+/// The first argument. The second is the [offset](offset_of) of a [`Setup`].
 pub const HOST_MARK: &str = "--rumormill-host";
-pub const ZYGOTE_MARK: &str = "--rumormill-zygote";
 
 type Main = unsafe extern "C" fn(i32, *const *const c_char) -> i32;
 
@@ -30,9 +29,6 @@ unsafe extern "C" fn main(count: i32, words: *const *const c_char) -> i32 {
     unsafe {
         let offset = word(words, 2).parse().unwrap_or_else(|_| exit());
         let setup = std::mem::transmute::<usize, Setup>((main as Main as usize).wrapping_add(offset));
-        if word(words, 1) == ZYGOTE_MARK {
-            zygote::main(setup);
-        }
         crate::hosted::main(setup, Start::new(count, words))
     }
 }
@@ -49,10 +45,19 @@ unsafe extern "C" fn __libc_start_main(
     d: u64,
 ) -> i32 {
     type Original = unsafe extern "C" fn(Main, i32, *const *const c_char, u64, u64, u64, u64) -> i32;
-    use_vdso();
     // SAFETY: this is the function's type in the Linux Standard Base, and there are `count` words.
     unsafe {
-        let is_ours = count >= 3 && [HOST_MARK, ZYGOTE_MARK].contains(&word(words, 1));
+        let is_ours = count >= 3 && word(words, 1) == HOST_MARK;
         original::<Original>(c"__libc_start_main")(if is_ours { main } else { theirs }, count, words, a, b, c, d)
     }
+}
+
+/// Notices a panic even if the program has replaced the panic hook, since tokio would catch it.
+#[unsafe(no_mangle)]
+unsafe extern "C-unwind" fn _Unwind_RaiseException(exception: *mut c_void) -> i32 {
+    if !guest::may_panic() {
+        ask(Service::Fail("panicked; its own panic hook took the message"));
+    }
+    // SAFETY: this is the type of the unwinder's function, and the argument is passed on.
+    unsafe { original::<unsafe extern "C-unwind" fn(*mut c_void) -> i32>(c"_Unwind_RaiseException")(exception) }
 }

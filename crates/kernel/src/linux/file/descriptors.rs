@@ -7,11 +7,6 @@ use libc::EMFILE;
 use super::device::Device;
 use crate::linux::prelude::*;
 
-/// The size of each host's range, where hosts share a real process.
-pub const DESCRIPTORS_PER_HOST: u32 = 4096;
-
-const STANDARD_STREAMS: i32 = 3;
-
 #[derive(Clone, Copy)]
 pub struct Descriptor {
     pub file: FileId,
@@ -21,32 +16,15 @@ pub struct Descriptor {
 #[derive(Clone, Default)]
 pub struct Descriptors {
     table: BTreeMap<Fd, Descriptor>,
-    /// Where the numbers after the standard streams start, if the host has a range of its own.
-    first: Option<i32>,
 }
 
 impl Descriptors {
-    pub fn number_from(&mut self, first: i32) {
-        self.first = Some(first);
-    }
-
     pub fn all(&self) -> impl Iterator<Item = (Fd, Descriptor)> {
         self.table.iter().map(|(fd, descriptor)| (*fd, *descriptor))
     }
 
     pub fn get(&self, fd: Fd) -> Result<Descriptor> {
-        match self.table.get(&fd) {
-            Some(descriptor) => Ok(*descriptor),
-            None if self.is_foreign(fd) => {
-                refuse("a descriptor that it has not opened, such as another host's in a static or a shared value")
-            }
-            None => Err(EBADF.into()),
-        }
-    }
-
-    fn is_foreign(&self, Fd(number): Fd) -> bool {
-        let is_outside = |first: i32| !(first..first + DESCRIPTORS_PER_HOST.cast_signed()).contains(&number);
-        number >= STANDARD_STREAMS && self.first.is_some_and(is_outside)
+        self.table.get(&fd).copied().ok_or_else(|| EBADF.into())
     }
 
     pub fn set_closes_on_exec(&mut self, fd: Fd, closes: bool) {
@@ -57,10 +35,7 @@ impl Descriptors {
 
     fn lowest_free(&self, min: i32) -> Fd {
         let taken = self.table.range(Fd(min)..).zip(min..).take_while(|((fd, _), number)| fd.0 == *number).count();
-        match (min + taken as i32, self.first) {
-            (number, Some(first)) if (STANDARD_STREAMS..first).contains(&number) => self.lowest_free(first),
-            (number, _) => Fd(number),
-        }
+        Fd(min + taken as i32)
     }
 }
 
@@ -130,11 +105,7 @@ impl Context<'_> {
 
     fn is_within_limit(&self, Fd(number): Fd) -> bool {
         let limit = self.process().limits.soft(libc::RLIMIT_NOFILE);
-        let end = match self.process().descriptors.first {
-            Some(first) => u64::from(first.unsigned_abs()) + limit.min(DESCRIPTORS_PER_HOST.into()),
-            None => limit,
-        };
-        u64::try_from(number).is_ok_and(|number| number < end)
+        u64::try_from(number).is_ok_and(|number| number < limit)
     }
 
     /// Returns the lowest free descriptor from `min` on.
@@ -162,10 +133,6 @@ impl Context<'_> {
 
     /// `F_DUPFD`
     pub(super) fn duplicate(&mut self, fd: Fd, min: i32, closes_on_exec: bool) -> Result<Fd> {
-        if self.process().descriptors.is_foreign(fd) {
-            let file = self.kernel.create_file(Kind::Device(Device::Foreign), OpenFlags::O_RDWR, None);
-            return self.install(file.id, OpenFlags::O_CLOEXEC);
-        }
         self.any_file(fd)?;
         ensure(self.is_within_limit(Fd(min)), EINVAL)?;
         self.duplicate_to(fd, self.free_descriptor(min)?, closes_on_exec)

@@ -11,8 +11,6 @@ pub enum Device {
     Random,
     /// The standard output (1) or error (2), which looks like a pipe that is never full.
     Output(u8),
-    /// A copy of another host's descriptor, which never becomes ready. Each tokio runtime makes one for signals.
-    Foreign,
 }
 
 impl Operations for Device {
@@ -21,7 +19,7 @@ impl Operations for Device {
             Self::Null => Ok(Vec::new()),
             Self::Zero | Self::Full => Ok(vec![0; length]),
             Self::Random => Ok(cx.kernel.random_bytes(length)),
-            Self::Output(_) | Self::Foreign => cx.block_on(file),
+            Self::Output(_) => cx.block_on(file),
         }
     }
 
@@ -29,7 +27,6 @@ impl Operations for Device {
         match self {
             Self::Null | Self::Zero | Self::Random => {}
             Self::Full => return Err(ENOSPC.into()),
-            Self::Foreign => return refuse("a copy of another host's descriptor"),
             Self::Output(stream) => {
                 cx.kernel.scheduler.written_bytes += data.len() as u64;
                 cx.guest.output(*stream, data);
@@ -43,13 +40,12 @@ impl Operations for Device {
     }
 
     fn seek(&self, _: &mut Context<'_>, _: File, _: i64, _: i32) -> Result<usize> {
-        if matches!(self, Self::Output(_) | Self::Foreign) { Err(ESPIPE.into()) } else { Ok(0) }
+        if matches!(self, Self::Output(_)) { Err(ESPIPE.into()) } else { Ok(0) }
     }
 
     fn readiness(&self, _: &Context<'_>, _: File) -> Option<Events> {
         match self {
             Self::Output(_) => Some(Events::WRITABLE),
-            Self::Foreign => Some(Events::empty()),
             Self::Null | Self::Zero | Self::Full | Self::Random => None,
         }
     }

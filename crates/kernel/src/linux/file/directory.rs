@@ -45,7 +45,7 @@ fn list_synthetic(cx: &Context<'_>, path: &str) -> Vec<Listed> {
 
 fn list_node(cx: &mut Context<'_>, node: Node) -> Vec<Listed> {
     let mut entries = cx.kernel.files.list(lower_of(cx.guest), node);
-    if node == ROOT && cx.kernel.machine.runs_programs() {
+    if node == ROOT {
         entries.extend(list_synthetic(cx, "").into_iter().map(|it| (it.name, (it.inode, it.kind))));
     }
     let mut listing: Vec<Listed> =

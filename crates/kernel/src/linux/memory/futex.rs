@@ -101,8 +101,7 @@ pub fn sys_futex(
     let clock = if operation & libc::FUTEX_CLOCK_REALTIME == 0 { Clock::Monotonic } else { Clock::Realtime };
     let futex = cx.futex(word, is_private);
     // futex(2) needs an aligned word. The key of a shared one comes from its page, so that must exist.
-    // An asyncio host has no such memory, and numbers its futexes instead.
-    if cx.kernel.machine.runs_programs() && !cx.progress.is_retry {
+    if !cx.progress.is_retry {
         ensure(word.0.is_multiple_of(size_of::<u32>() as u64), EINVAL)?;
         if !is_private {
             cx.read(word)?;

@@ -96,7 +96,7 @@ impl fmt::Display for Exit {
 }
 
 pub fn sys_exit(cx: &mut Context<'_>, code: i32) -> Result {
-    if cx.kernel.machine.runs_programs() && cx.kernel.threads_of(cx.pid).len() == 1 {
+    if cx.kernel.threads_of(cx.pid).len() == 1 {
         return sys_exit_group(cx, code);
     }
     cx.release_robust_futexes();
@@ -166,12 +166,7 @@ impl Kernel {
             name,
             status,
         };
-        match status {
-            _ if self.machine.runs_programs() => self.exits.push(exit),
-            0 => {}
-            libc::SIGABRT => return Err(Stop::Failed("aborted".into())),
-            _ => return Err(Stop::Failed(exit.to_string())),
-        }
+        self.exits.push(exit);
         guest.ending(exit);
         self.log_end(exit);
         for tid in self.threads_of(pid) {

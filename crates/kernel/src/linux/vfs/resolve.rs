@@ -168,10 +168,7 @@ impl Context<'_> {
         Ok(match (directory, name) {
             (_, b".") => Some(directory.clone()),
             (_, b"..") => Some(self.parent_of(directory)),
-            (Place::Node(ROOT), b"dev") => self.synthetic_child("", name),
-            (Place::Node(ROOT), b"proc" | b"sys") if self.kernel.machine.runs_programs() => {
-                self.synthetic_child("", name)
-            }
+            (Place::Node(ROOT), b"dev" | b"proc" | b"sys") => self.synthetic_child("", name),
             (Place::Node(node), _) => self.kernel.files.child(lower_of(self.guest), *node, name)?.map(Place::Node),
             (Place::Synthetic(path), _) => self.synthetic_child(path, name),
             (Place::Open(_), _) => None,

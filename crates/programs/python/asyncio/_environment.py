@@ -1,0 +1,1 @@
+../../../../python/rumormill/asyncio/_environment.py

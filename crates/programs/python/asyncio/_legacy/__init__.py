@@ -1,1 +1,0 @@
-../../../../../python/rumormill/asyncio/_legacy/__init__.py

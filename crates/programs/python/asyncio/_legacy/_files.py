@@ -1,1 +1,0 @@
-../../../../../python/rumormill/asyncio/_legacy/_files.py

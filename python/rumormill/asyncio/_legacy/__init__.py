@@ -1,1 +1,0 @@
-"""The deprecated mode, in which all hosts share one process and the standard library is patched."""
