@@ -11,7 +11,6 @@ from typing import Any
 from rumormill import Call, Context, Protocol, _Peer
 from rumormill._lint import HANDLERS, Refusal
 from rumormill._loader import overrides, roles_of
-from rumormill._reason import describe
 
 # What faults cause in correct programs. A task that ends with one of these is only noted.
 NETWORK_ERRORS = (ConnectionError, TimeoutError, asyncio.TimeoutError, asyncio.IncompleteReadError)
