@@ -30,7 +30,7 @@ impl Search<'_> {
         if let Some(Failed::Invalid { seed, .. }) = part.failure
             && guidance.has_breakpoints()
         {
-            Worker { search: self, is_over: &|| self.is_cancelled(), fork: None }.run_here(&Job::Audit(seed));
+            Worker { search: self, is_over: &|| self.is_cancelled() }.run_here(&Job::Audit(seed));
         }
         // A program that notices the breakpoints in its code fails from its first run on, and is not blamed for that.
         let has_tolerated_them = matches!(part.failure, Some(Failed::Run(_))) && part.has_pass();

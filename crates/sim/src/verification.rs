@@ -136,6 +136,10 @@ impl Search<'_> {
             if rate.is_some() && result.passes >= needed {
                 result.status = Status::Fixed;
             }
+            if case.is_some_and(|case| case.had_shared_globals(&subject)) {
+                let doubt = "it failed while the hosts shared their globals, and now each has its own; search again";
+                result.withdraw(doubt.into());
+            }
         }
         Ok(verifier.result)
     }

@@ -21,6 +21,9 @@ const FORMAT: u32 = 1;
 /// The properties that the simulator itself checks.
 const GUARDS: [&str; 4] = ["no_panic", "no_livelock", "no_storm", RECOVERS];
 
+/// The protocol of a tokio test. Its failures have the parameter `isolate`, unless its hosts shared a process.
+const TOKIO_HOST: &str = "rumormill_tokio::peer::Host";
+
 /// A saved counterexample.
 #[derive(Serialize, Deserialize)]
 pub struct Case {
@@ -47,6 +50,9 @@ pub struct Case {
     time_limit: Duration,
     stop: StopRule,
     plan: Plan,
+    /// Set if its hosts had processes of their own. Release 0.1.3 did not write it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    isolated: bool,
     /// How often its neighbours have failed, and the events that its faults follow.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) neighbours: Option<Neighbourhood>,
@@ -77,6 +83,7 @@ impl Case {
             time_limit,
             stop,
             plan,
+            isolated: subject.reuses_work(),
             neighbours: None,
         }
     }
@@ -145,6 +152,12 @@ impl Case {
     /// Whether a failing run has the same finding or, if the file lacks that, the same property.
     pub(crate) fn has_finding_of(&self, report: &Report) -> bool {
         self.origin().map_or_else(|| self.has_property_of(report), |origin| origin.has_finding_of(report))
+    }
+
+    /// Whether its hosts shared one process, and so their globals. No run of today has the same conditions.
+    pub(crate) fn had_shared_globals(&self, subject: &Subject) -> bool {
+        let could_share = subject.was_shared || self.protocol.as_deref() == Some(TOKIO_HOST);
+        could_share && !self.isolated && self.parameters.flag("isolate") != Ok(true)
     }
 
     /// Whether a failing run has violated the same property, or like this one none.
