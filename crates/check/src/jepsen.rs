@@ -4,8 +4,9 @@
 //! simulations ([`Checker::property`]) all use these checkers. The guide "Checking histories" (`docs/test/histories.md`)
 //! describes each model.
 
+mod bank;
 mod checker;
-mod counter_and_bank;
+mod counter;
 mod datum;
 mod events;
 mod history;

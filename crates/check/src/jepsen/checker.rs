@@ -2,8 +2,8 @@
 
 use super::order::ByTime;
 use super::{
-    Analysis, BadInput, Consistency, Datum, Entry, History, Model, Operation, counter_and_bank, keys, linear, queue,
-    sets, txn, vacuity,
+    Analysis, BadInput, Consistency, Datum, Entry, History, Model, Operation, bank, counter, keys, linear, queue, sets,
+    txn, vacuity,
 };
 
 /// A model and its options.
@@ -153,8 +153,8 @@ impl Checker {
             Model::Register | Model::CasRegister | Model::Kv | Model::Mutex | Model::MultiRegister => {
                 linear::check(self, entries, needs_witness, analysis)
             }
-            Model::Counter => counter_and_bank::counter(self, entries, analysis),
-            Model::Bank => counter_and_bank::bank(self, entries, analysis),
+            Model::Counter => counter::check(self, entries, analysis),
+            Model::Bank => bank::check(self, entries, analysis),
             Model::Queue => queue::check(self, entries, analysis),
             Model::Set | Model::SetFull => sets::check(self, entries, analysis),
             Model::RwRegister | Model::ListAppend => txn::check(self, entries, analysis),

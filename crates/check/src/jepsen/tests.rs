@@ -210,3 +210,40 @@ fn isolation_level_determines_forbidden_anomalies() {
         assert_eq!(anomalies("rw-register", &concurrent(txns))[0], name);
     }
 }
+
+#[test]
+fn a_cycle_in_every_order_of_blind_writes_is_an_anomaly() {
+    // Each reader sees one key of each writer.
+    let fractured = ["[:w :x 1] [:w :y 1]", "[:w :x 2] [:w :y 2]", "[:r :x 1] [:r :y 2]"];
+    for level in ["strict-serializable", "serializable", "repeatable-read", "snapshot-isolation"] {
+        let analysis = checker(&format!("rw-register {level}")).check(&concurrent(&fractured)).unwrap();
+        assert_eq!(analysis.anomalies[0].name, "no-version-order", "{level}");
+        assert_eq!(analysis.anomalies[0].operations, [0, 1, 2], "{level}");
+    }
+    assert_eq!(anomalies("rw-register read-committed", &concurrent(&fractured)), VALID);
+    let skew = concurrent(&["[:r :x []] [:append :y 1] [:append :z 1]", "[:r :y []] [:append :x 1] [:append :z 2]"]);
+    assert_eq!(anomalies("list-append snapshot-isolation", &skew), ["no-version-order"]);
+}
+
+#[test]
+fn a_final_read_of_a_bank_has_each_acknowledged_transfer_once() {
+    let transfer = |process, outcome, from, to, amount| {
+        let value = format!("transfer {{:from {from}, :to {to}, :amount {amount}}}");
+        format!("{process} invoke {value} | {process} {outcome} {value}")
+    };
+    let transfers = [transfer(1, "ok", 0, 1, 3), transfer(2, "info", 1, 2, 1), transfer(3, "fail", 0, 2, 2)].join("|");
+    for (balances, is_final, expected) in [
+        ("{0 2, 1 8, 2 5}", true, &[][..]),
+        ("{0 2, 1 7, 2 6}", true, &[]),
+        ("{0 5, 1 5, 2 5}", false, &[]),
+        ("{0 5, 1 5, 2 5}", true, &["lost-transfer"]),
+        ("{0 5, 1 4, 2 6}", true, &["lost-transfer"]),
+        ("{0 2, 1 6, 2 7}", true, &["lost-transfer"]),
+        ("{0 0, 1 8, 2 7}", true, &["lost-transfer"]),
+    ] {
+        let read = |balances| format!("0 invoke read nil | 0 ok read {balances}");
+        let mut history = events(&[read("{0 5, 1 5, 2 5}"), transfers.clone(), read(balances)].join("|"));
+        history.operations.last_mut().unwrap().is_final = is_final;
+        assert_eq!(anomalies("bank", &history), expected, "{balances}");
+    }
+}

@@ -5,12 +5,14 @@ mod append;
 mod consistency;
 mod cycles;
 mod register;
+mod version_order;
 
 use std::collections::BTreeMap;
 
 use super::{Analysis, BadInput, Checker, Datum, Entry, Model, Outcome};
 pub use consistency::Consistency;
 use cycles::{EDGES_MAX, Graph};
+use version_order::{Found, Version};
 
 const CYCLIC_VERSIONS: &str = "cyclic-versions";
 
@@ -48,8 +50,8 @@ struct Txns<'a> {
     graph: Graph,
     /// All anomalies, whether or not the consistency models allow them.
     found: Analysis,
-    /// Describes the anomalies, if any, that the inferred dependencies cannot rule out.
-    unknown: Option<String>,
+    /// For each key with several of them, the versions whose order the inferred dependencies may leave open.
+    unordered: Vec<Vec<Version>>,
 }
 
 pub(super) fn check(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
@@ -59,7 +61,7 @@ pub(super) fn check(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Ana
     } else {
         register::infer(&mut txns, checker)
     }
-    let Txns { keys, mut graph, found, unknown, .. } = txns;
+    let Txns { keys, mut graph, found, unordered, .. } = txns;
     let (cyclic, others): (Vec<_>, _) = found.anomalies.into_iter().partition(|it| it.name == CYCLIC_VERSIONS);
     for anomaly in others {
         if checker.consistency.iter().any(|model| model.forbids(&anomaly.name)) {
@@ -76,8 +78,22 @@ pub(super) fn check(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Ana
     if analysis.anomalies.is_empty() {
         analysis.anomalies = cyclic;
     }
-    if let Some(unknown) = unknown.filter(|_| analysis.anomalies.is_empty()) {
-        analysis.note(format!("not ruled out: {unknown}"));
+    let has_readers = unordered.iter().flatten().any(|version| !version.readers.is_empty());
+    for &model in &checker.consistency {
+        // Otherwise any topological order of the graph is a valid order of the versions.
+        let is_open = model.forbids_anti_dependencies() && has_readers || model.is_snapshot() && !unordered.is_empty();
+        if !is_open || graph.is_incomplete || !analysis.anomalies.is_empty() {
+            continue;
+        }
+        match version_order::search(&graph, entries, &unordered, model) {
+            Found::Order => {}
+            Found::Cycles(txns) => {
+                let witness = txns.into_iter().map(|txn| entries[txn as usize].index);
+                let text = || format!("every order of these transactions' writes has a cycle that {model} forbids");
+                analysis.report("no-version-order", witness, text);
+            }
+            Found::Undecided => analysis.give_up("too many orders of the writes are possible; use fewer clients"),
+        }
     }
     Ok(())
 }
@@ -124,7 +140,7 @@ impl<'a> Txns<'a> {
         let is_committed = entries.iter().map(Entry::is_ok).collect();
         let graph = Graph::new(entries.len(), EDGES_MAX.saturating_mul(checker.limit_scale));
         let found = Analysis::default();
-        Ok(Self { entries, steps: all, keys, writers, versions, is_committed, graph, found, unknown: None })
+        Ok(Self { entries, steps: all, keys, writers, versions, is_committed, graph, found, unordered: Vec::new() })
     }
 
     /// Takes the micro-operations out of `self`, so that the caller can iterate over them while mutating `self`.

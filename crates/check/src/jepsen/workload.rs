@@ -33,7 +33,7 @@ impl Model {
     #[doc(hidden)]
     #[must_use]
     pub const fn is_eventual(self) -> bool {
-        matches!(self, Self::SetFull)
+        matches!(self, Self::SetFull | Self::Bank)
     }
 
     /// Returns the `f` of each operation that the model has.
@@ -265,7 +265,7 @@ impl Analysis {
 impl Recorder {
     /// Returns the history that ends with the first final reads, and those that end with the reads after later pauses.
     fn histories(&self) -> impl Iterator<Item = Cow<'_, History>> {
-        let later = self.pauses.iter().skip(1).filter(|_| self.checker.model.is_eventual()).map(|time| Some(*time));
+        let later = self.pauses.iter().skip(1).filter(|_| self.checker.model == Model::SetFull).map(|time| Some(*time));
         [self.final_reads_from].into_iter().chain(later).map(|time| self.of_model(time))
     }
 
@@ -274,8 +274,13 @@ impl Recorder {
         if self.checker.prefix.is_some() {
             history.to_mut().operations.retain(|it| self.checker.model.functions().contains(&&*it.f));
         }
-        if let Some(time) = final_reads_from.filter(|_| self.checker.model.is_eventual()) {
+        if let Some(time) = final_reads_from.filter(|_| self.checker.model == Model::SetFull) {
             end_with_converged_reads(&mut history.to_mut().operations, time);
+        }
+        if self.checker.model == Model::Bank {
+            for &pause in &self.pauses {
+                mark_converged_reads(&mut history.to_mut().operations, pause);
+            }
         }
         history
     }
@@ -289,6 +294,15 @@ fn end_with_converged_reads(operations: &mut Vec<Operation>, time: u64) {
         operations.retain(|it| if it.is_read() { it.completed.is_some_and(|at| at < end) } else { it.invoked < end });
     }
     operations.iter_mut().for_each(|it| it.is_final = is_late(it));
+}
+
+/// Marks the reads that follow the pause from `time` as final, until an update succeeds that has no time to spread.
+fn mark_converged_reads(operations: &mut [Operation], time: u64) {
+    let late_updates = operations.iter().filter(|operation| !operation.is_read() && operation.times[1] > time);
+    let end = late_updates.filter_map(Operation::acknowledged).min().unwrap_or(usize::MAX);
+    for operation in operations {
+        operation.is_final |= operation.times[0] > time && operation.invoked < end;
+    }
 }
 
 impl Monitor for Recorder {

@@ -80,15 +80,73 @@ fn has_order(model: Model, state: &State, rest: &[&Operation], is_real_time: boo
     rest.iter().all(|operation| operation.outcome == Outcome::Info) || (0..rest.len()).any(can_be_next)
 }
 
+/// Like `has_order`, but a transaction may read any earlier state, unless a key that it writes has changed since.
+fn has_snapshots(model: Model, states: &[State], rest: &[&Operation]) -> bool {
+    let latest = states.last().unwrap();
+    let can_be_next = |index: usize| {
+        let mut rest = rest.to_vec();
+        let next = rest.remove(index);
+        let steps = next.argument.items().unwrap().iter().map(|step| step.items().unwrap());
+        let written = Vec::from_iter(steps.filter(|step| step[0].text() != Some("r")).map(|step| &step[1]));
+        let value = |state: &State, key: &Datum| state.get(key).cloned().unwrap_or_default();
+        let fits = |snapshot: &State| {
+            let result = execute(model, &mut snapshot.clone(), "txn", &next.argument).unwrap();
+            (next.outcome == Outcome::Info || result == next.result)
+                && written.iter().all(|key| value(snapshot, key) == value(latest, key))
+        };
+        let mut after = latest.clone();
+        execute(model, &mut after, "txn", &next.argument);
+        states.iter().any(fits) && has_snapshots(model, &[states, &[after]].concat(), &rest)
+    };
+    rest.iter().all(|operation| operation.outcome == Outcome::Info) || (0..rest.len()).any(can_be_next)
+}
+
+/// Returns a history of a single copy, whose concurrent transactions take effect at any time before they complete.
+fn serial_history(seed: u64, clients: u64, txns: u64) -> History {
+    let (mut rng, mut history, mut state) = (Rng::new(seed), History::default(), State::new());
+    let mut results = BTreeMap::new();
+    for id in 0..3 * txns {
+        let process = rng.below(clients) as i64;
+        if let Some(result) = results.remove(&process) {
+            history.complete(process, Outcome::Ok, result, 0);
+        } else if let Some(operation) = history.in_flight(process) {
+            results.insert(process, execute(Model::RwRegister, &mut state, "txn", &operation.argument).unwrap());
+        } else {
+            let steps = (0..=rng.below(4)).map(|step| {
+                let value = Datum::Int((4 * id + step) as i64);
+                let (f, value) = if rng.chance(0.5) { ("r", Datum::Nil) } else { ("w", value) };
+                Datum::list([f.into(), Datum::Int((id / 100 + rng.below(8)) as i64), value])
+            });
+            history.invoke(process, "txn", Datum::list(steps), 0);
+        }
+    }
+    history
+}
+
+#[test]
+fn an_order_of_the_writes_is_found_in_long_concurrent_histories() {
+    for level in ["strict-serializable", "serializable", "snapshot-isolation", "strong-snapshot-isolation"] {
+        let checker: Checker = format!("rw-register {level}").parse().unwrap();
+        for (clients, txns) in [(5, 2_000), (20, 2_000)] {
+            let analysis = checker.check(&serial_history(1, clients, txns)).unwrap();
+            assert_eq!(analysis.is_valid(), Some(true), "{level}, {clients} clients: {analysis:?}");
+        }
+    }
+}
+
 #[test]
 fn the_checkers_agree_with_brute_force() {
     let (strict, seeds) = ("strict-serializable", rumormill_test_kit::scaled(600, 10_000));
     let linear = ["cas-register", "register", "multi-register", "kv", "mutex"].map(|name| (name, strict));
-    let txns = [strict, "serializable"].into_iter().flat_map(|level| [("list-append", level), ("rw-register", level)]);
+    let levels = [strict, "serializable", "snapshot-isolation"];
+    let txns = levels.into_iter().flat_map(|level| [("list-append", level), ("rw-register", level)]);
     for (name, level) in linear.into_iter().chain(txns) {
         let checker: Checker = format!("{name} {level}").parse().unwrap();
         let is_valid = |history: &History| {
             let operations: Vec<_> = history.operations.iter().filter(|it| it.outcome != Outcome::Fail).collect();
+            if level == "snapshot-isolation" {
+                return has_snapshots(checker.model, &[State::new()], &operations);
+            }
             has_order(checker.model, &State::new(), &operations, level == strict)
         };
         let mut invalid = 0;
@@ -96,9 +154,7 @@ fn the_checkers_agree_with_brute_force() {
             let history = random_history(name, seed);
             let analysis = checker.check(&history).unwrap();
             let (is_reported, exists) = (!analysis.anomalies.is_empty(), !is_valid(&history));
-            // The rw-register checker is sound but incomplete, because reads reveal only part of the version order.
-            let agrees = is_reported == exists || exists && checker.model == Model::RwRegister;
-            assert!(agrees, "{name} {level}, seed {seed}: {analysis:?}\n{}", history.to_edn());
+            assert!(is_reported == exists, "{name} {level}, seed {seed}: {analysis:?}\n{}", history.to_edn());
             invalid += u64::from(is_reported);
             if linear.contains(&(name, level)) && !exists {
                 // With the search disabled, the necessary conditions alone must not report a false anomaly.

@@ -273,11 +273,11 @@ fn version_order_inference_follows_checker_options() {
     for (checker, reader, expected) in [
         (&checker("rw-register"), 1, "invalid: G-single-realtime"),
         (&checker("rw-register strong-session-serializable"), 0, "invalid: G-single-process"),
-        (&checker("rw-register strong-session-serializable"), 1, "valid: not ruled out"),
-        (&serializable, 0, "valid: not ruled out"),
+        (&checker("rw-register strong-session-serializable"), 1, "valid:"),
+        (&serializable, 0, "valid:"),
         (&linearizable, 1, "invalid: cyclic-versions"),
         (&sequential_keys, 0, "invalid: cyclic-versions"),
-        (&sequential_keys, 1, "valid: the order of a process"),
+        (&sequential_keys, 1, "valid:"),
     ] {
         assert_verdict(checker, stale(reader), expected);
     }
@@ -285,5 +285,5 @@ fn version_order_inference_follows_checker_options() {
     assert_verdict(&serializable, Ok(sequential("txn [[:w :k 10]] | txn [[:r :k 77]]")), "invalid: garbage-read");
     let skew = sequential("txn [[:w :x 1]] | txn [[:r :x 1] [:w :x 2] [:w :y 2]] | txn [[:r :x 1] [:r :y 2]]");
     assert_verdict(&serializable, Ok(skew.clone()), "invalid: G-single");
-    assert_verdict(&Checker { has_wfr_keys: false, ..serializable }, Ok(skew), "valid:");
+    assert_verdict(&Checker { has_wfr_keys: false, ..serializable }, Ok(skew), "invalid: no-version-order");
 }

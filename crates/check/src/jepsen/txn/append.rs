@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::cycles::{RW, WW};
-use super::{Datum, Txns, Writer};
+use super::{Datum, Txns, Version, Writer};
 
 struct Read<'a> {
     txn: u32,
@@ -23,8 +23,9 @@ pub(super) fn infer(txns: &mut Txns<'_>) {
         let unobserved = txns.writers[key as usize].iter().filter(|(value, _)| !observed.contains(*value));
         let later: Vec<u32> =
             unobserved.map(|(_, writer)| writer.txn).filter(|&txn| txns.is_committed[txn as usize]).collect();
-        if later.len() > 1 {
-            txns.unknown = Some("anomalies that depend on the order of appends that no read saw".into());
+        let unordered = BTreeSet::from_iter(later.iter().copied());
+        if unordered.len() > 1 {
+            txns.unordered.push(unordered.into_iter().map(|writer| Version { writer, readers: Vec::new() }).collect());
         }
         let successors = |txns: &mut Txns<'_>, from, length: usize, kind| match writers.get(length) {
             Some(Some(next)) => txns.graph.add(from, next.txn, kind, key),

@@ -46,7 +46,16 @@ impl Consistency {
 
     /// Returns the edge kinds (process, real-time) that each key's version order must respect to rule out stale reads.
     pub(super) fn version_orders(self) -> u8 {
-        if self.isolation >= Isolation::RepeatableRead { self.orders } else { 0 }
+        if self.forbids_anti_dependencies() { self.orders } else { 0 }
+    }
+
+    /// Whether the model forbids some cycles with anti-dependencies, which depend on the order of all versions.
+    pub(super) fn forbids_anti_dependencies(self) -> bool {
+        self.isolation >= Isolation::RepeatableRead
+    }
+
+    pub(super) fn is_snapshot(self) -> bool {
+        self.isolation == Isolation::Snapshot
     }
 
     /// Whether the model forbids this non-cycle anomaly.

@@ -46,7 +46,7 @@ struct Edge {
 /// The dependency graph. Nodes below `txns` are transactions. The others are auxiliary nodes that link completions in
 /// time order, so that real-time order needs only O(n) edges.
 pub(super) struct Graph {
-    txns: u32,
+    pub(super) txns: u32,
     edges: Vec<Edge>,
     /// For each node, the offset of its first edge in the sorted `edges`.
     starts: Vec<usize>,
@@ -100,6 +100,17 @@ impl Graph {
             Some(*start)
         });
         self.starts = starts.collect();
+    }
+
+    /// The number of transactions and auxiliary nodes in an indexed graph.
+    pub(super) fn nodes(&self) -> usize {
+        self.starts.len() - 1
+    }
+
+    /// Returns the source, target and kind of each data dependency, and of each edge of these client orders.
+    pub(super) fn dependencies(&self, orders: u8) -> impl Iterator<Item = (u32, u32, u8)> {
+        let kinds = WW | WR | RW | orders;
+        self.edges.iter().filter(move |edge| edge.kind & kinds != 0).map(|edge| (edge.from, edge.to, edge.kind))
     }
 
     /// Searches the write-write edges for a cycle. Returns each node's strongly connected component (at index
@@ -188,7 +199,7 @@ struct View<'a> {
 
 impl View<'_> {
     fn states(&self) -> usize {
-        2 * (self.graph.starts.len() - 1)
+        2 * self.graph.nodes()
     }
 
     /// Returns a state's outgoing edges and their target states.

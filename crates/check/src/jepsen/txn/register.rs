@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::cycles::{Graph, PROCESS, REALTIME, RW, WW};
-use super::{Checker, Datum, Txns};
+use super::{Checker, Datum, Txns, Version};
 
 /// The versions of one key that a transaction read and wrote. The IDs of initial versions follow those of written ones.
 #[derive(Clone, Copy)]
@@ -63,6 +63,15 @@ pub(super) fn infer(txns: &mut Txns<'_>, checker: &Checker) {
                 txns: [txn; 2],
             }));
         }
+        let mut versions = Vec::new();
+        for access in accesses.chunk_by(|one, next| one.txn == next.txn).map(|of_txn| of_txn[0]) {
+            if let Some(own) = access.written {
+                versions.push(Version { writer: access.txn, readers: readers[own as usize].clone() });
+            }
+        }
+        if versions.len() > 1 {
+            txns.unordered.push(versions);
+        }
         if order != 0 {
             infer_version_order(txns, &accesses, order, &mut precedences);
         }
@@ -82,15 +91,6 @@ pub(super) fn infer(txns: &mut Txns<'_>, checker: &Checker) {
             readers[from as usize].iter().for_each(|&reader| txns.graph.add_all(reader, &[later], RW, key));
         }
     }
-    let sources = [
-        (true, "the initial value"),
-        (checker.has_wfr_keys, "a transaction's reads"),
-        (order == PROCESS, "the order of a process"),
-        (order == REALTIME, "real time"),
-    ];
-    let sources: Vec<&str> = sources.into_iter().filter(|(is_used, _)| *is_used).map(|(_, name)| name).collect();
-    txns.unknown =
-        Some(format!("anomalies that depend on an order of writes that does not follow from {}", sources.join(" or ")));
 }
 
 /// Checks each read for anomalies that need no dependency graph, and returns the accesses to each key.

@@ -1,9 +1,9 @@
-//! Checkers for the counter and bank models.
+//! The checker of the counter model.
 
 use super::{Analysis, BadInput, Checker, Datum, Entry, Outcome};
 
 /// Checks that each read includes all additions that completed before it began. Concurrent additions are optional.
-pub(super) fn counter(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
+pub(super) fn check(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
     let initial = i128::from(checker.initial.int().unwrap_or(0));
     let (mut invoked, mut completed, mut reads) = (Vec::new(), Vec::new(), Vec::new());
     for entry in entries {
@@ -59,45 +59,4 @@ impl Sums {
     fn before(&self, event: usize) -> Sum {
         self.0[..self.0.partition_point(|(at, _)| *at < event)].last().map(|(_, sum)| *sum).unwrap_or_default()
     }
-}
-
-/// Checks that the balances in every read add up to the expected total, which transfers preserve.
-pub(super) fn bank(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
-    let mut expected = checker.total.map(|total| (i128::from(total), None));
-    let mut reads = 0;
-    for entry in entries {
-        match &*entry.operation.f {
-            "read" if entry.is_ok() => analysis.checked += 1,
-            "read" | "transfer" => continue,
-            _ => return Err(entry.expected("read or transfer")),
-        }
-        let mut total = 0;
-        let balances = entry.result.entries().ok_or_else(|| entry.expected("a map of balances"))?;
-        reads += usize::from(!balances.is_empty());
-        for (account, balance) in balances {
-            let mut report = |name| analysis.report(name, [entry.index], || format!("account {account} has {balance}"));
-            match balance {
-                Datum::Nil => report("nil-balance"),
-                Datum::Int(..0) if !checker.allows_negative_balances => report("negative-value"),
-                Datum::Int(_) => {}
-                _ => return Err(entry.expected("integer balances")),
-            }
-            total += i128::from(balance.int().unwrap_or(0));
-        }
-        let (expected, first) = *expected.get_or_insert((total, Some(entry.index)));
-        if total != expected {
-            let witness = first.into_iter().chain([entry.index]);
-            analysis.report("wrong-total", witness, || format!("the balances add up to {total}, not {expected}"));
-        }
-    }
-    match expected {
-        Some((_, Some(_))) if reads < 2 => {
-            analysis.undecided = Some("fewer than two reads have balances to compare; give --total-amount".into());
-        }
-        Some((total, Some(_))) => {
-            analysis.note(format!("the total of {total} is that of the first read; see --total-amount"))
-        }
-        _ => {}
-    }
-    Ok(())
 }
