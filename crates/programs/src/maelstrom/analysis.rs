@@ -34,7 +34,7 @@ pub(super) fn analyze(options: &Options, observed: Observed) -> Result<Report, S
         Workload::Echo => echoes(&evidence),
         Workload::UniqueIds => unique_ids(&evidence),
         Workload::GCounter | Workload::PnCounter => counter(&evidence),
-        Workload::Kafka => kafka::check(&history),
+        Workload::Kafka => kafka::check(&history, |process| options.node_of(process)),
         Workload::Broadcast | Workload::GSet => set(&evidence, check(Model::SetFull)?),
         Workload::LinKv => check(Model::CasRegister)?,
         Workload::ListAppend => check(Model::ListAppend)?,

@@ -63,23 +63,86 @@ impl<'a> Logs<'a> {
     }
 }
 
-pub(super) fn check(history: &History) -> Analysis {
+/// Returns the highest offset of a key that a client may have committed before `observer` completed. A client commits
+/// what it has polled, and a poll that has not succeeded may have had any messages.
+fn highest_commit(polls: &[(usize, i64)], observer: &Operation) -> Option<i64> {
+    let earlier =
+        polls.iter().filter(|(invoked, _)| Some(*invoked) < observer.completed && *invoked != observer.invoked);
+    earlier.map(|(_, offset)| *offset).max()
+}
+
+/// Returns for each key the polls that may have committed an offset, as (invocation, highest such offset).
+fn commits(history: &History) -> BTreeMap<&Datum, Vec<(usize, i64)>> {
+    let mut commits = BTreeMap::<_, Vec<_>>::new();
+    for poll in history.operations.iter().filter(|operation| operation.f == "poll") {
+        for (key, batch) in batches(poll) {
+            commits.entry(key).or_default().extend(batch.last().map(|(offset, _)| (poll.invoked, *offset)));
+        }
+        if poll.outcome != Outcome::Ok {
+            for (key, _) in poll.argument.entries().unwrap_or_default() {
+                commits.entry(key).or_default().push((poll.invoked, i64::MAX));
+            }
+        }
+    }
+    commits
+}
+
+/// Checks that a consumer which starts at a key's committed offset misses no message that was not yet consumed. A node
+/// lists that offset for an `assign`, and may start there when it is polled from offset 0.
+fn check_starts<'a>(history: &'a History, logs: &mut Logs<'a>) {
+    let commits = commits(history);
+    for (index, operation) in history.operations.iter().enumerate() {
+        let mut starts = Vec::new();
+        for (key, batch) in batches(operation) {
+            if asked_offset(operation, key) == Some(0) {
+                starts.extend(batch.first().map(|(offset, _)| (key, *offset, "poll-skip", "a poll from 0 starts at")));
+            }
+        }
+        if operation.f == "assign" && operation.outcome == Outcome::Ok {
+            for (key, offset) in operation.result.entries().unwrap_or_default() {
+                starts
+                    .extend(offset.int().map(|offset| (key, offset, "uncommitted-offset", "the committed offset is")));
+            }
+        }
+        for (key, start, name, what) in starts {
+            let committed = commits.get(key).and_then(|polls| highest_commit(polls, operation));
+            let skipped = logs.messages.range((key, i64::MIN)..(key, start)).next_back();
+            if let Some((&(_, skipped), &(_, proof))) = skipped
+                && committed < Some(skipped)
+            {
+                let text = || format!("key {key}: {what} {start}, although no client had consumed offset {skipped}");
+                logs.analysis.report(name, [proof, index], text);
+            }
+        }
+    }
+}
+
+fn asked_offset(poll: &Operation, key: &Datum) -> Option<i64> {
+    poll.argument.get(key.text()?)?.int()
+}
+
+/// Checks a history. `node_of` returns the node that serves a process.
+pub(super) fn check(history: &History, node_of: impl Fn(i64) -> usize) -> Analysis {
     let operations = &history.operations;
     let polls =
         || operations.iter().enumerate().flat_map(|(index, poll)| batches(poll).map(move |batch| (index, batch)));
     let mut logs = Logs::default();
     let mut senders = BTreeMap::new();
-    let mut last_sends = BTreeMap::new();
+    let mut acknowledged = BTreeMap::<_, Vec<(i64, usize)>>::new();
     for (index, (key, message), offset) in sends(history) {
         senders.insert((key, message), index);
         let Some(offset) = offset else { continue };
         logs.insert(index, key, offset, message);
-        if let Some((last, before)) = last_sends.insert((operations[index].process, key), (offset, index))
+        // One client could have made any sequence of sends at a node, although a simulation has a client for each.
+        let at_node = acknowledged.entry((node_of(operations[index].process), key)).or_default();
+        let earlier = at_node.iter().filter(|(_, send)| operations[*send].completed < Some(operations[index].invoked));
+        if let Some(&(last, before)) = earlier.max()
             && offset < last
         {
-            let text = || format!("key {key}: one client's sends got offset {last}, then {offset}");
+            let text = || format!("key {key}: successive sends at one node got offset {last}, then {offset}");
             logs.analysis.report("nonmonotonic-send", [before, index], text);
         }
+        at_node.push((offset, index));
     }
     let mut highest = BTreeMap::new();
     for (index, (key, batch)) in polls() {
@@ -96,8 +159,8 @@ pub(super) fn check(history: &History) -> Analysis {
             logs.analysis.report(name, send.into_iter().chain([index]), text);
         }
     }
-    let Logs { messages, mut analysis, .. } = logs;
     for (send, key, offset) in unseen(history) {
+        let analysis = &mut logs.analysis;
         match highest.get(key).filter(|(highest, _)| *highest > offset) {
             Some(&(_, poll)) => analysis.report("lost-write", [send, poll], || {
                 format!("key {key}: offset {offset} was never polled, although a later one was")
@@ -106,9 +169,8 @@ pub(super) fn check(history: &History) -> Analysis {
         }
     }
     for (index, (key, batch)) in polls() {
-        // A client's first poll of a key requests offset 0, and the server may start at the committed offset.
-        let asked = key.text().and_then(|key| operations[index].argument.get(key)?.int());
-        let mut last = asked.filter(|&asked| asked > 0).map(|asked| asked - 1);
+        let Logs { messages, analysis, .. } = &mut logs;
+        let mut last = asked_offset(&operations[index], key).filter(|&asked| asked > 0).map(|asked| asked - 1);
         for (position, (offset, _)) in batch.into_iter().enumerate() {
             let Some(before) = last.replace(offset) else { continue };
             let scope = if position == 0 { "" } else { "int-" };
@@ -121,8 +183,9 @@ pub(super) fn check(history: &History) -> Analysis {
             }
         }
     }
+    check_starts(history, &mut logs);
+    let mut analysis = logs.analysis;
     analysis.checked = operations.iter().filter(|operation| operation.outcome == Outcome::Ok).count();
-    analysis.notes.push("as in Maelstrom, the offsets that list_committed_offsets returns are not checked".into());
     analysis
 }
 
@@ -134,12 +197,18 @@ mod tests {
     fn each_kind_of_anomaly_is_detected() {
         let send = |message, end: &str| format!("0 :invoke :send [:k {message}]\n0 :{}\n", end.replace(' ', " :send "));
         let poll = |from, messages| format!("1 :invoke :poll {{:k {from}}}\n1 :ok :poll {{:k [{messages}]}}\n");
+        let assign = |offset| format!("1 :invoke :assign [:k]\n1 :ok :assign {{:k {offset}}}\n");
         let sent = send(7, "ok 0") + &send(8, "ok 2") + &send(9, "ok 3");
         let all = sent.clone() + &poll(0, "[0 7] [2 8] [3 9]");
         for (text, expected) in [
             (all.clone() + &poll(1, "[2 8]") + &poll(0, "[3 9]"), None),
             (sent.clone() + &poll(0, "[2 8] [3 9]"), Some("lost-write")),
-            (sent + &poll(0, "[0 7] [2 8]"), Some("unseen")),
+            (sent.clone() + &poll(0, "[0 7] [2 8]"), Some("unseen")),
+            (sent.clone() + &assign(0) + &poll(0, "[0 7]") + &assign(1) + &poll(0, "[2 8] [3 9]") + &assign(3), None),
+            (sent.clone() + "2 :invoke :poll {:k 0}\n" + &poll(0, "[3 9]") + &poll(0, "[0 7] [2 8]"), None),
+            (sent.clone() + &poll(0, "[3 9]") + &poll(0, "[0 7] [2 8]"), Some("poll-skip")),
+            (sent + &poll(0, "[0 7]") + &assign(3) + &poll(1, "[2 8] [3 9]"), Some("uncommitted-offset")),
+            (all.clone() + "2 :invoke :send [:k 6]\n2 :ok :send 1\n", Some("nonmonotonic-send")),
             (all.clone() + &send(6, "ok 3"), Some("inconsistent-offsets")),
             (all.clone() + &poll(4, "[4 9]"), Some("duplicate")),
             (all.clone() + &send(6, "ok 1"), Some("nonmonotonic-send")),
@@ -150,7 +219,7 @@ mod tests {
             (all.clone() + &poll(3, "[2 8]"), Some("nonmonotonic-poll")),
             (all + &poll(0, "[3 9] [2 8]"), Some("int-nonmonotonic-poll")),
         ] {
-            let analysis = check(&History::read(text.as_bytes()).unwrap());
+            let analysis = check(&History::read(text.as_bytes()).unwrap(), |_| 0);
             assert_eq!(analysis.anomalies.first().map(|anomaly| &*anomaly.name), expected, "{text}");
         }
     }
