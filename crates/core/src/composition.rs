@@ -58,7 +58,7 @@ impl<P: Protocol> Context<'_, P> {
         let mut lift = Lift { outer: &mut *self.effects, prefix, send, timer, indications: Vec::new() };
         let mut inner = Context {
             me: self.me,
-            now: self.now,
+            clock: self.clock.clone(),
             neighbors: self.neighbors,
             rng: self.rng.clone(),
             config,
@@ -68,6 +68,7 @@ impl<P: Protocol> Context<'_, P> {
         activate(&mut inner);
         // The outer protocol continues the inner one's random stream, so that no number is drawn twice.
         self.rng = inner.rng.clone();
+        self.clock = inner.clock.clone();
         lift.indications
     }
 }

@@ -1,6 +1,8 @@
 //! The inputs and effects that are available to one activation (one call of a handler).
 
+use std::cell::Cell;
 use std::fmt;
+use std::ops::Deref;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -19,26 +21,46 @@ pub const SET_ASIDE: &[u8] = b"set-aside/";
 /// Effects are applied in the order in which they were requested. If the activation writes to its disk
 /// ([`Context::persist`]), its other effects are held until the write is durable, so an acknowledgement never overtakes
 /// its write.
+///
+/// [`cx.now`](Clock::now) is the time on this peer's local clock.
 pub struct Context<'a, P: Protocol> {
     /// This peer's id.
     pub me: PeerId,
-    /// The time on this peer's local clock.
-    pub now: Instant,
     /// This peer's neighbors in the experiment's topology. May be empty, and never includes `me`.
     pub neighbors: &'a [PeerId],
     /// The random number generator of this activation.
     pub rng: Rng,
     /// The configuration shared by all peers of the run.
     pub config: &'a P::Config,
+    pub(crate) clock: Clock,
     pub(crate) host: &'a dyn Host,
     pub(crate) effects: &'a mut dyn Effects<P>,
+}
+
+/// A peer's local clock. A [`Context`] dereferences to it, and so notices each reading of `cx.now`: an exhaustive check
+/// cannot try every time, and proves nothing about a handler that reads the clock.
+#[derive(Clone, Debug)]
+pub struct Clock {
+    /// The time of this activation.
+    pub now: Instant,
+    was_read: Cell<bool>,
+}
+
+impl<P: Protocol> Deref for Context<'_, P> {
+    type Target = Clock;
+
+    #[inline]
+    fn deref(&self) -> &Clock {
+        self.clock.was_read.set(true);
+        &self.clock
+    }
 }
 
 /// The inputs of a [`Context`], supplied by a runtime.
 pub struct Activation<'a, P: Protocol> {
     /// See [`Context::me`].
     pub me: PeerId,
-    /// See [`Context::now`].
+    /// See [`Clock::now`].
     pub now: Instant,
     /// See [`Context::neighbors`].
     pub neighbors: &'a [PeerId],
@@ -55,7 +77,13 @@ impl<'a, P: Protocol> Context<'a, P> {
     #[inline]
     pub fn new(parts: Activation<'a, P>, effects: &'a mut dyn Effects<P>) -> Self {
         let Activation { me, now, neighbors, rng, config, host } = parts;
-        Self { me, now, neighbors, rng, config, host, effects }
+        Self { me, neighbors, rng, config, clock: Clock { now, was_read: Cell::new(false) }, host, effects }
+    }
+
+    /// Whether the handler has read the time so far. Only runtimes call this.
+    #[must_use]
+    pub fn has_read_clock(&self) -> bool {
+        self.clock.was_read.get()
     }
 
     /// Sends `message` to `to`. It may be lost, unless `to` is this peer itself.
@@ -97,7 +125,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Returns the time on the clock that timers follow: [`Context::now`] without the jumps of simulated clock faults.
+    /// Returns the time on the clock that timers follow: [`Clock::now`] without the jumps of simulated clock faults.
     #[must_use]
     pub fn monotonic(&self) -> Instant {
         Instant::from_nanos(self.now.as_nanos().saturating_sub_signed(self.host.clock_steps(self.me)))

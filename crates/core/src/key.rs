@@ -70,6 +70,14 @@ impl Key {
         self.number(b'#', variant.into());
         Ok(Fields { key: self, unexplained: None })
     }
+
+    /// Opens a struct. Its size is known unless it is behind a pointer.
+    fn open_struct(&mut self, name: &'static str) -> Result<Fields<'_>> {
+        let (path, size, alignment) = self.next;
+        let is_itself =
+            !path.starts_with('&') && path.split('<').next().and_then(|it| it.rsplit(':').next()) == Some(name);
+        Ok(Fields { unexplained: is_itself.then_some((name, size, alignment)), ..self.open(name, 0)? })
+    }
 }
 
 /// The serializer of a container's items.
@@ -82,6 +90,10 @@ pub struct Fields<'a> {
 impl Fields<'_> {
     fn field<T: Serialize + ?Sized>(&mut self, name: &str, value: &T) -> Result {
         self.key.text(b'.', name.as_bytes())?;
+        self.item(value)
+    }
+
+    fn item<T: Serialize + ?Sized>(&mut self, value: &T) -> Result {
         // With `serialize_with`, serde passes a wrapper whose size says nothing.
         let is_wrapper =
             size_of_val(value) == size_of::<&u8>() && std::any::type_name::<T>().contains("__SerializeWith");
@@ -187,7 +199,7 @@ impl<'a> ser::Serializer for &'a mut Key {
     }
 
     fn serialize_tuple_struct(self, name: &'static str, _: usize) -> Result<Fields<'a>> {
-        self.open(name, 0)
+        self.open_struct(name)
     }
 
     fn serialize_tuple_variant(self, name: &'static str, index: u32, _: &'static str, _: usize) -> Result<Fields<'a>> {
@@ -199,10 +211,7 @@ impl<'a> ser::Serializer for &'a mut Key {
     }
 
     fn serialize_struct(self, name: &'static str, _: usize) -> Result<Fields<'a>> {
-        let (path, size, alignment) = self.next;
-        let is_itself =
-            !path.starts_with('&') && path.split('<').next().and_then(|it| it.rsplit(':').next()) == Some(name);
-        Ok(Fields { unexplained: is_itself.then_some((name, size, alignment)), ..self.open(name, 0)? })
+        self.open_struct(name)
     }
 
     fn serialize_struct_variant(self, name: &'static str, index: u32, _: &'static str, _: usize) -> Result<Fields<'a>> {
@@ -221,7 +230,7 @@ macro_rules! containers {
             type Error = Error;
 
             $(fn $item<T: Serialize + ?Sized>(&mut self, value: &T) -> Result {
-                self.key.value(value)
+                self.item(value)
             })*
 
             $(fn $field<T: Serialize + ?Sized>(&mut self, name: &'static str, value: &T) -> Result {
@@ -321,6 +330,15 @@ mod tests {
             inner: T,
         }
 
+        #[derive(Default, Serialize)]
+        struct Pair(
+            u8,
+            #[serde(skip)]
+            #[expect(dead_code, reason = "only its size matters")]
+            Vec<u8>,
+        );
+
+        assert_eq!(Key::of(&Outer::<Pair>::default()).unwrap().incomplete, Some("Pair"));
         assert_eq!(Key::of(&Outer::<String>::default()).unwrap().incomplete, None);
         assert_eq!(Key::of(&Outer::<Inner>::default()).unwrap().incomplete, Some("Inner"));
     }

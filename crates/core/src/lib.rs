@@ -53,7 +53,7 @@ pub mod wrapping;
 pub use bytes::Bytes;
 pub use byzantine::{Byzantine, Tamper};
 pub use composition::Stacks;
-pub use context::{Activation, Context, SET_ASIDE};
+pub use context::{Activation, Clock, Context, SET_ASIDE};
 pub use effects::{Effects, Host, Observation, Signature};
 pub use id::PeerId;
 pub use launch::{Announced, Announcement, Init, Launch, MAX_PEERS, ParameterError, Parameters, Seat, Value};

@@ -59,6 +59,7 @@ impl Protocol for Toy {
             "rare" => self.is_wrong = cx.rng.chance(0.002),
             "slots" => self.is_wrong = cx.now.as_nanos() / 1_000_000_000 % 3 == 1,
             "window" => self.is_wrong = (2..4).contains(&(cx.now.as_nanos() / 1_000_000_000)),
+            "moment" => self.is_wrong = cx.now.as_nanos() / 1_000_000 == 7_777_777,
             "point" => self.is_wrong = cx.fault_point("skip") && from == 3,
             "torn" => [b"a", b"b"].into_iter().for_each(|key| cx.persist(key, b"1")),
             "stale" if self.heard.is_empty() => cx.write_behind(b"c".into(), Some(Vec::new())),
@@ -279,11 +280,12 @@ fn a_property_that_needs_the_time_only_in_a_rare_state_is_not_proved() {
 
 #[test]
 fn a_handler_that_depends_on_a_period_or_a_window_of_time_is_said_to_read_the_clock() {
-    let reads = "sampled: a handler reads the clock";
-    for (mode, limit) in [("slots", reads), ("window", reads), ("plain", "assumed: no handler reads the clock")] {
-        let limits = check(mode, "").run().unwrap().limits;
-        assert!(limits.len() == 1 && limits[0].starts_with(limit), "{mode}: {limits:?}");
+    for mode in ["slots", "window", "moment"] {
+        let verdict = check(mode, "").run().unwrap();
+        let says_so = matches!(&verdict.limits[..], [limit] if limit.starts_with("sampled: a handler reads the clock"));
+        assert!(says_so && !verdict.is_proof(), "{mode}: {verdict}");
     }
+    assert_eq!(check("plain", "").run().unwrap().limits, [""; 0]);
 }
 
 #[test]

@@ -70,12 +70,14 @@ impl Protocol for Asker {
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
         let Message::Ask(hops) = message else { return self.is_waiting = false };
-        let now = cx.now.as_nanos();
         match &**cx.config {
             "draw" => self.is_wrong = cx.rng.chance(1e-12),
             "cloned draw" => self.asked = cx.rng.clone().below(2) as u32,
-            "clock" => self.until = Some(now),
-            "expiry" => self.is_wrong = now > *self.until.get_or_insert(now + 20_000_000),
+            "clock" => self.until = Some(cx.now.as_nanos()),
+            "expiry" => {
+                let now = cx.now.as_nanos();
+                self.is_wrong = now > *self.until.get_or_insert(now + 20_000_000);
+            }
             "cache" => self.cache = Some(Cache::default()),
             "retry, answered once" | "retry, and give up" if std::mem::replace(&mut self.asked, 1) == 1 => return,
             "ping-pong" => return cx.send(from, Message::Ask(0)),

@@ -180,7 +180,7 @@ impl<P: Launch + 'static, T: Erase<P>> AnyState<T> for P {
     fn activate(&mut self, outer: &mut Context<'_, Dynamic<T>>, input: Input) {
         let cx = &mut Context::<P> {
             me: outer.me,
-            now: outer.now,
+            clock: outer.clock.clone(),
             neighbors: outer.neighbors,
             rng: outer.rng.clone(),
             config: outer.config.downcast_ref::<P>(),
@@ -196,6 +196,7 @@ impl<P: Launch + 'static, T: Erase<P>> AnyState<T> for P {
             Input::Stop => self.on_stop(cx),
         }
         outer.rng = cx.rng.clone();
+        outer.clock = cx.clock.clone();
     }
 
     fn announce(&mut self, config: &Config<T>, Announcement { now, rng, input }: Announcement<'_, Dynamic<T>>) {

@@ -22,7 +22,7 @@
 //! # }
 //! ```
 //!
-//! A protocol on a node reads the time of day ([`Context::now`](rumormill_core::Context::now) is nanoseconds since the
+//! A protocol on a node reads the time of day ([`cx.now`](rumormill_core::Clock::now) is nanoseconds since the
 //! Unix epoch), so times of different nodes are comparable to the extent that their machines' clocks agree. The time is
 //! monotonic within an incarnation; across incarnations it goes backwards only if the machine's clock does.
 

@@ -54,6 +54,10 @@ fn sampled(space: &Space<'_>) -> Vec<String> {
         (model.has_random_roles, format!("the topology and the plan's random peers are those of seed {seed}")),
         (model.is_timed, "a handler reads the clock, which showed only the deadline of the peer's last timer".into()),
         (
+            space.used.clock && !model.is_timed,
+            "a handler reads the clock, although it gave the same results at the few times that were tried".into(),
+        ),
+        (
             space.used.sampled_operations,
             format!("each operation is one of the first {RESULTS_MAX} different ones of {SAMPLES} draws"),
         ),
@@ -75,10 +79,6 @@ fn assumed(space: &Space<'_>, completed: &[Extent]) -> Vec<String> {
     let has_calls = completed.iter().any(|extent| extent.budgets.operations > 0);
     let ends = if model.is_lossy { "the messages that are left are lost" } else { "every message has been delivered" };
     applying([
-        (
-            space.used.clock && !model.is_timed,
-            "no handler reads the clock, since each gave the same results at other times".into(),
-        ),
         (has_calls && called.len() < peers, format!("clients call only {}", Peers::Numbers(called))),
         (has_crashes && crashing.len() < peers, format!("no peer crashes but {}", Peers::Numbers(crashing))),
         (has_crashes && model.down_max < model.settings.peers, format!("at most {} down at once", model.down_max)),

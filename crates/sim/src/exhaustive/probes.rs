@@ -1,6 +1,7 @@
 //! Runs a handler or a property again at other times, to see whether it depends on the time.
 //!
-//! Rust code reads the time from a field, so only a different result can show that it has done so.
+//! A handler that does needs a model with clocks. A property reads the time from a field, so only a different result can
+//! show that it has done so.
 
 use std::collections::BTreeSet;
 

@@ -120,7 +120,7 @@ pub(super) struct Used {
     pub sampled_operations: bool,
     /// Whether any but `on_start` has run.
     pub inputs: bool,
-    /// Whether one may have read the clock.
+    /// Whether one has read the clock.
     pub clock: bool,
     pub targets: bool,
     /// A struct with a field that is not serialized.
@@ -284,7 +284,7 @@ impl<'a> Space<'a> {
             }
             let (after, mut output) = model.step(self.local(id), action, &choice, 0)?;
             let result = (after.rest.key(), output.key());
-            if output.may_have_read_clock && !model.is_timed && !probed.contains(&result) {
+            if (output.has_read_clock || !model.is_remote) && !model.is_timed && !probed.contains(&result) {
                 output.has_drawn |= self.probe(id, action, &choice, &result, output.has_drawn)?;
                 probed.push(result);
             }
@@ -298,7 +298,7 @@ impl<'a> Space<'a> {
             }
             let next_sample = Choice { sample: choice.sample + 1, ..choice.clone() };
             self.used.inputs |= !matches!(action, Action::Start { .. } | Action::Crash);
-            self.used.clock |= output.may_have_read_clock;
+            self.used.clock |= output.has_read_clock;
             self.used.targets |= output.has_targets;
             self.used.incomplete = self.used.incomplete.or(output.incomplete);
             let draws = drawn.entry(Choice { sample: 0, ..choice.clone() }).or_default();

@@ -108,7 +108,7 @@ pub(super) struct Output {
     pub draws: Option<Vec<Draw>>,
     pub has_read_disk: bool,
     pub has_targets: bool,
-    pub may_have_read_clock: bool,
+    pub has_read_clock: bool,
     /// The fault points that it has reached, and that did not fire.
     pub points: Vec<String>,
     pub incomplete: Option<&'static str>,
@@ -255,7 +255,7 @@ impl Model<'_> {
         let Identity { key, incomplete, inputs, draws, is_pending } = (self.identify)(&state)?;
         rest.timers.retain(|timer| is_pending.as_ref().is_none_or(|is_pending| is_pending(&timer.timer)));
         rest.timers.sort_by(|one, other| (&one.text, one.deadline).cmp(&(&other.text, other.deadline)));
-        (output.has_drawn, output.may_have_read_clock) = inputs.unwrap_or((output.has_drawn, true));
+        (output.has_drawn, output.has_read_clock) = inputs.unwrap_or((output.has_drawn, output.has_read_clock));
         rest.state_key = key;
         output.incomplete = incomplete;
         output.draws = draws;
@@ -311,6 +311,7 @@ impl Model<'_> {
         let mut cx = Context::new(parts, &mut buffer);
         output.panic = catch(|| handler(&mut cx)).err();
         output.has_drawn = cx.rng.next_u64() != rng.next_u64();
+        output.has_read_clock = cx.has_read_clock();
         output.has_read_disk = host.has_read.get();
         output.points = asked.take().into_iter().filter(|name| !choice.fired.contains(name)).collect();
         effects
