@@ -218,3 +218,17 @@ fn time_limit_error_names_unfinished_peers() {
     write(folder.path(), "def on_start(self, cx): cx.progress('work', 0, 1)", stop);
     assert!(run(folder.path(), ["run", "e", "--json"]).expect(1).json()["error"].is_null(), "the target is the cause");
 }
+
+#[test]
+fn a_pass_of_many_peers_names_the_invariants_that_were_sampled() {
+    let folder = folder();
+    let body = "def on_start(self, cx): cx.set_timer(1)\ndef on_timer(self, cx, _): cx.done()\n\
+        @always\n@staticmethod\ndef calm(peers): return True\n@always_each\ndef each(self): return True";
+    write(folder.path(), body, "");
+    for (peers, is_sampled) in [("3", false), ("257", true)] {
+        let passed = run(folder.path(), ["explore", "e", "--seeds", "1..1", "--peers", peers]).expect(0).out;
+        let words = Vec::from_iter(passed.split_whitespace()).join(" ");
+        let untried = words.split_once("Not tried:").unwrap().1;
+        assert_eq!(untried.contains("; calm after every step (sampled above 256 peers)"), is_sampled, "{passed}");
+    }
+}

@@ -187,6 +187,12 @@ impl<P: Protocol> InvariantMonitor<P> {
         })
     }
 
+    /// Returns the invariants that are checked only after some of the handlers.
+    pub(crate) fn sampled(&self) -> impl Iterator<Item = &'static str> {
+        let is_sampled = |property: &&Property<P>| self.every > 1 && matches!(property.rule, Rule::Always(_));
+        self.properties.iter().filter(is_sampled).map(|property| property.name)
+    }
+
     /// The time of the violation that ends the run.
     pub(crate) fn violated_at(&self) -> Option<u64> {
         self.violations.first().map(|violation| violation.time.as_nanos())

@@ -28,7 +28,7 @@ pub(super) fn unchecked(found: &Found) -> Vec<&'static str> {
 }
 
 /// Returns the faults and operations of the seeds that have passed, and the kinds of faults that none of them had.
-fn tried_and_not(found: &Found) -> (Vec<String>, Vec<&'static str>) {
+fn tried_and_not(found: &Found) -> (Vec<String>, Vec<String>) {
     let (summary, activity) = (&found.summary, &found.summary.activity);
     let (mut tried, mut untried) = (Vec::new(), Vec::new());
     for (kind, names) in KINDS {
@@ -36,8 +36,9 @@ fn tried_and_not(found: &Found) -> (Vec<String>, Vec<&'static str>) {
         // Churn and a lossy network are no entries of a plan.
         let is_in_effect = kind == "crashes" && summary.crashes > 0
             || names.contains(&"drop") && summary.dropped > 0 && activity.faults.is_empty();
-        if planned > 0 || is_in_effect { tried.push(kind.to_string()) } else { untried.push(kind) }
+        if planned > 0 || is_in_effect { tried.push(kind.to_string()) } else { untried.push(kind.to_string()) }
     }
+    untried.extend(activity.unchecked_steps());
     let (invoked, succeeded) =
         activity.operations.values().fold((0, 0), |sum, it| (sum.0 + it.invoked, sum.1 + it.succeeded));
     tried.extend(

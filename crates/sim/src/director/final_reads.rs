@@ -22,7 +22,7 @@ use super::template::Closing;
 use crate::event::Observed;
 use crate::steering::{RunView, one};
 
-/// The maximum number of peers that one round calls.
+/// The maximum number of peers that one round calls, unless it reads.
 const CALLEES_MAX: usize = 5;
 
 /// Clients that pick their servers at random leave out a given one with a probability below e⁻³, or 5 %.
@@ -265,15 +265,9 @@ impl ActiveFinalReads {
     fn plan_goals(&mut self, run_view: &dyn RunView) -> VecDeque<Goal> {
         let requests = run_view.requests();
         self.next_id = self.next_id.max(goals::last_id(&requests) + 1);
-        let reads_min = self.rounds_to_reach_servers();
-        let mut goals = goals::plan(
-            &requests,
-            &self.declared,
-            (reads_min, self.convergence),
-            &self.answers,
-            &mut self.rng,
-            run_view,
-        );
+        let repeats = self.rounds_to_reach_servers();
+        let mut goals =
+            goals::plan(&requests, &self.declared, (repeats, self.convergence), &self.answers, &mut self.rng, run_view);
         goals.extend(self.clients.keys().map(|&client| Goal::Reply(client)));
         goals
     }
@@ -281,12 +275,10 @@ impl ActiveFinalReads {
     /// Only one replica may have lost something, and the clients choose which one they read.
     fn rounds_to_reach_servers(&self) -> usize {
         let servers = self.hosts.map_or(0, |hosts| hosts - self.clients.len());
-        // A workload's own final calls can name their servers.
-        if servers < 2 || !self.declared.is_empty() {
+        if servers < 2 {
             return 1;
         }
-        let reads = READS_PER_SERVER * servers.min(CALLEES_MAX);
-        reads.div_ceil(self.clients.len().clamp(1, CALLEES_MAX))
+        (READS_PER_SERVER * servers).div_ceil(self.clients.len().max(1))
     }
 
     /// Returns whether a goal for one peer is already met, or cannot be demanded.
@@ -326,7 +318,11 @@ impl ActiveFinalReads {
         let first = self.rounds * CALLEES_MAX % peers.len().max(1);
         peers.rotate_left(first);
         self.attempt.awaited.clear();
-        for peer in peers.into_iter().take(CALLEES_MAX) {
+        // Any one replica may be the only one that has lost the item.
+        if !matches!(goal, Goal::Read { .. }) {
+            peers.truncate(CALLEES_MAX);
+        }
+        for peer in peers {
             let id = self.next_id;
             let Some(text) = goal.text(id, self.rounds, &mut self.rng, run_view) else {
                 output.failure =

@@ -96,11 +96,11 @@ pub(super) fn last_id(requests: &[&str]) -> u64 {
 
 /// Plans reads of what the `requests` have touched, one other operation, a success at each server, and the same reads again.
 /// The first reads show a loss before an update can hide it, and the last ones let a checker judge the updates.
-/// Both times the reads repeat until they are `reads_min`, and follow a pause for `convergence`.
+/// Both times each read is made `repeats` times in a row, and all follow a pause for `convergence`.
 pub(super) fn plan(
     requests: &[&str],
     declared: &[String],
-    (reads_min, convergence): (usize, Option<Duration>),
+    (repeats, convergence): (usize, Option<Duration>),
     answers: &Answers,
     rng: &mut Rng,
     run_view: &dyn RunView,
@@ -142,7 +142,12 @@ pub(super) fn plan(
     let read_at = |peer| calls.iter().find(|(id, text)| succeeded.get(id) == Some(&peer) && is_read(text));
     let server = |peer| Goal::Server { peer, read: read_at(peer).map(|(_, text)| text.to_string()) };
     let servers = answers.servers().into_iter().map(server);
-    let reads = reads.iter().cycle().take(reads.len().max(reads_min)).cloned();
+    let reads = reads.into_iter().flat_map(|read| {
+        let is_own =
+            matches!(&read, Goal::Read { operation, .. } if declared.contains(operation) && !is_read(operation));
+        // A workload's own final call, such as a comparison of all replicas, chooses its servers.
+        std::iter::repeat_n(read, if is_own { 1 } else { repeats })
+    });
     let reads = convergence.map(Goal::Converge).into_iter().chain(reads);
     reads.clone().chain(other).chain(servers).chain(reads).chain(drain).collect()
 }

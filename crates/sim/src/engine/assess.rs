@@ -25,6 +25,9 @@ pub(crate) fn totals_of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> Summa
     let report = run.report();
     let mut activity = activity_of(&run.shards, report.virtual_time.is_zero());
     activity.virtual_time = report.virtual_time;
+    if let Some(monitor) = &run.shards[0].monitor {
+        activity.sampled = monitor.sampled().map(String::from).collect();
+    }
     let ready = run.shards[0].timeline.iter().find(|entry| matches!(entry.fault, Fault::AwaitReady { .. }));
     activity.ended_when_ready = ready.is_some_and(|entry| entry.at >= nanos(report.virtual_time)).into();
     activity.runs.with_vacuous_history =

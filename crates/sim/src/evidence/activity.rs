@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use rumormill_core::plan::words::span;
+use rumormill_core::property::labels;
 use serde::{Deserialize, Serialize};
 
 /// The maximum number of distinct operation kinds. Further kinds count as `other`.
@@ -46,6 +47,9 @@ pub struct Activity {
     /// Those among them that may fail.
     #[serde(default)]
     pub optional_commands: BTreeSet<String>,
+    /// The invariants that a run of more than [`EXACT_PEERS`](crate::EXACT_PEERS) peers has checked only now and then.
+    #[serde(default)]
+    pub sampled: BTreeSet<String>,
 }
 
 /// Numbers of runs. Evidence counts for each run, because the successes of one say nothing about another.
@@ -136,6 +140,16 @@ impl Activity {
         all
     }
 
+    /// Says which invariants were sampled, as something that was not tried.
+    #[must_use]
+    pub fn unchecked_steps(&self) -> Option<String> {
+        if self.sampled.is_empty() {
+            return None;
+        }
+        let names = labels(&Vec::from_iter(self.sampled.iter().map(String::as_str)));
+        Some(format!("{names} after every step (sampled above {} peers)", crate::EXACT_PEERS))
+    }
+
     pub(crate) fn operations_of(&mut self, kind: &str) -> &mut Operations {
         let has_room = self.operations.len() < KINDS_MAX || self.operations.contains_key(kind);
         self.operations.entry(if has_room { kind } else { "other" }.into()).or_default()
@@ -153,6 +167,7 @@ impl Activity {
         other.faults.iter().for_each(|(name, count)| *self.faults.entry(name.clone()).or_default() += count);
         self.optional_commands.extend(other.optional_commands.iter().cloned());
         self.omitted.extend(other.omitted.iter().cloned());
+        self.sampled.extend(other.sampled.iter().cloned());
         self.ended_at_zero += other.ended_at_zero;
         self.ended_when_ready += other.ended_when_ready;
         self.runs.counts().into_iter().zip({ other.runs }.counts()).for_each(|(sum, count)| *sum += *count);
@@ -198,6 +213,9 @@ impl fmt::Display for Activity {
         }
         if !self.omitted.is_empty() {
             writeln!(f, "the simulated Linux: {}", list(self.omitted.iter().cloned().collect(), ", "))?;
+        }
+        if let Some(steps) = self.unchecked_steps() {
+            writeln!(f, "not tried: {steps}")?;
         }
         let faults = self.faults.iter().map(|(name, count)| format!("{count} {name}"));
         write!(f, "faults applied: {}", list(faults.collect(), ", "))
