@@ -69,6 +69,22 @@ fn merge_rejects_shards_of_modified_experiment() {
 }
 
 #[test]
+fn merge_rejects_shards_that_imported_different_modules() {
+    let folder = folder();
+    let protocol = fs::read_to_string(crate::support::root().join("examples/python/abd.py")).unwrap();
+    fs::write(folder.path().join("abd.py"), protocol + "\nimport tuning\n").unwrap();
+    let search = |shard: u32, module: &str| {
+        fs::write(folder.path().join("tuning.py"), module).unwrap();
+        run(folder.path(), &format!("explore abd.py --seeds 1..2 --shard {shard}/2")).expect(0);
+    };
+    search(1, "DELAY = 1");
+    search(2, "DELAY = 2");
+    run(folder.path(), "merge .").expect(2).expect_stderr(&["other code", "tuning.py differs"]);
+    search(2, "DELAY = 1");
+    run(folder.path(), "merge .").expect(0);
+}
+
+#[test]
 fn missing_slurm_or_ssh_client_is_reported() {
     let folder = folder();
     for (engine, cause) in [("slurm", "Slurm login node"), ("ssh://a,b", "install the OpenSSH client")] {

@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 use super::containers::{Containers, TABLE, archives_of, needs_folder};
 use super::images::Images;
 
-const BYTES_MAX: u64 = 256 << 20;
-const FILES_MAX: usize = 20_000;
+pub(super) const BYTES_MAX: u64 = 256 << 20;
+pub(super) const FILES_MAX: usize = 20_000;
 
 /// Subfolders that are not shipped with a program. Hidden folders and virtual environments are also skipped.
 const EXCLUDED_FOLDERS: [&str; 5] = ["__pycache__", "failures", "jobs", "runs", "target"];
@@ -114,7 +114,7 @@ pub(super) fn fingerprint(experiment: &Experiment, values: &[Values]) -> io::Res
     for digest in images.values() {
         hash.update(digest.as_bytes());
     }
-    // Mounted folders are left out: the job's own output may be in one.
+    // The job's own output may be in a mounted folder, so `Code` compares those file by file.
     let folder = experiment.program().map(|program| program.folder).unwrap_or_default();
     let mounted_files = mounts.values().map(|source| folder.join(source)).filter(|path| path.is_file());
     for path in named(experiment, values).into_iter().chain(mounted_files) {
@@ -230,7 +230,7 @@ impl Bundle {
     }
 }
 
-fn is_bundled(path: &Path) -> bool {
+pub(super) fn is_bundled(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let is_excluded = path.is_dir() && (EXCLUDED_FOLDERS.contains(&&*name) || path.join("pyvenv.cfg").exists());
     !name.starts_with('.') && !is_excluded && path.extension().is_none_or(|it| it != super::EXTENSION)

@@ -7,6 +7,7 @@
 mod agent;
 mod array;
 mod bundle;
+mod code;
 mod containers;
 mod images;
 mod job;

@@ -1,7 +1,7 @@
 //! Runs one shard, stores its result, and merges the results of a job.
 //!
-//! A shard file consists of the line `rumormill shard 1`, a JSON line with the job and shard number, the
-//! postcard-encoded result, and a BLAKE3 hash of the preceding bytes.
+//! A shard file consists of the line `rumormill shard 1`, a JSON line with the job, the shard number and the
+//! hashes of its code, the postcard-encoded result, and a BLAKE3 hash of the preceding bytes.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,6 +11,7 @@ use rumormill_experiment::{Problem, Problems};
 use rumormill_sim::search::Part;
 use serde::{Deserialize, Serialize};
 
+use super::code::Code;
 use super::{Job, Work, problem};
 use crate::{Effort, Found, RunOfSweep, Search, Step, Sweep, Workbench};
 
@@ -34,6 +35,7 @@ pub struct Shard {
     pub(super) job: Job,
     /// The shard's 1-based number.
     pub(super) number: u32,
+    code: Code,
     pub(super) payload: Payload,
 }
 
@@ -49,7 +51,7 @@ impl Shard {
     /// # Errors
     /// When the file cannot be written.
     pub fn write(&self, path: &Path) -> Result<(), Problems> {
-        let header = serde_json::to_vec(&(&self.job, self.number)).map_err(problem)?;
+        let header = serde_json::to_vec(&(&self.job, self.number, &self.code)).map_err(problem)?;
         let mut bytes =
             postcard::serialize_with_flavor(&self.payload, [MAGIC, &header, b"\n"].concat()).map_err(problem)?;
         bytes.extend(blake3::hash(&bytes).as_bytes());
@@ -70,13 +72,12 @@ impl Shard {
         let (content, _) = intact.ok_or_else(|| invalid("the file is incomplete or damaged; run that shard again"))?;
         let mut parts = content.splitn(3, |byte| *byte == b'\n').skip(1);
         let ours = rumormill_net::cluster::build().map_err(problem)?;
-        let header = parts.next().and_then(|header| serde_json::from_slice::<(Job, u32)>(header).ok());
-        let header = header.filter(|(job, number)| job.build == ours && (1..=job.shards).contains(number));
-        let ((job, number), payload) = (header.zip(parts.next().and_then(|bytes| postcard::from_bytes(bytes).ok())))
-            .ok_or_else(|| {
-                invalid("a different build wrote it; use one executable for all shards and for the merge")
-            })?;
-        Ok(Self { job, number, payload })
+        let header = parts.next().and_then(|header| serde_json::from_slice::<(Job, u32, Code)>(header).ok());
+        let header = header.filter(|(job, number, _)| job.build == ours && (1..=job.shards).contains(number));
+        let ((job, number, code), payload) = (header
+            .zip(parts.next().and_then(|bytes| postcard::from_bytes(bytes).ok())))
+        .ok_or_else(|| invalid("a different build wrote it; use one executable for all shards and for the merge"))?;
+        Ok(Self { job, number, code, payload })
     }
 }
 
@@ -93,6 +94,7 @@ impl Payload {
 #[derive(Debug)]
 pub struct Results {
     pub(super) job: Job,
+    code: Code,
     shards: Vec<Option<Payload>>,
 }
 
@@ -109,13 +111,13 @@ impl Results {
     /// Creates an empty set of results for a job.
     #[must_use]
     pub fn new(job: Job) -> Self {
-        Self { shards: vec![None; job.shards as usize], job }
+        Self { shards: vec![None; job.shards as usize], code: Code::default(), job }
     }
 
     /// Creates a result set that contains only `shard`.
     #[must_use]
     pub fn of(shard: Shard) -> Self {
-        let mut results = Self::new(shard.job);
+        let mut results = Self { code: shard.code, ..Self::new(shard.job) };
         results.insert(shard.number, shard.payload);
         results
     }
@@ -129,7 +131,7 @@ impl Results {
     /// Adds a shard's result.
     ///
     /// # Errors
-    /// When the shard belongs to a different job.
+    /// When the shard belongs to a different job, or ran different code.
     pub fn add(&mut self, shard: Shard) -> Result<(), Problems> {
         // Ignore the experiment's path, which may differ between the machines of a CI matrix.
         let mut job = shard.job;
@@ -145,6 +147,10 @@ impl Results {
         if job != self.job {
             let message = "this shard is of another job: its experiment, options, seeds or number of shards differ";
             return Err(Problem::new(message).next("merge only the files of one job").into());
+        }
+        if let Err(path) = self.code.merge(shard.code) {
+            let message = format!("this shard ran other code than the others: {path} differs");
+            return Err(Problem::new(message).next("run all shards with the same files").into());
         }
         self.insert(shard.number, shard.payload);
         Ok(())
@@ -207,6 +213,11 @@ impl Workbench {
             return Err(problem(format!("the job has shards 1 to {}, and no shard {number}", job.shards)));
         }
         let order = self.order_of(job, copy, false)?;
+        // All copies come from one bundle.
+        let code = match copy {
+            Some(_) => Code::default(),
+            None => Code::of(&self.for_job(job).gallery.find(&order.experiment)?).map_err(problem)?,
+        };
         let payload = if let Some(sweep) = job.sweep(order.clone()) {
             let stride = (number as usize - 1, job.shards as usize);
             let runs = self.sweep_strided(&sweep, stride, threads, &|_| progress(), cancel)?;
@@ -220,7 +231,7 @@ impl Workbench {
             let search = prepared.search(&search, effort)?.watch(|_| progress(), cancel);
             Payload::Explore(job.seeds_of(number).map(|seeds| Box::new(search.run_part(seeds))).unwrap_or_default())
         };
-        Ok((!cancel.load(Ordering::Relaxed)).then(|| Shard { job: job.without_secrets(), number, payload }))
+        Ok((!cancel.load(Ordering::Relaxed)).then(|| Shard { job: job.without_secrets(), number, code, payload }))
     }
 
     /// Merges the results of a job. A search's first failure is shrunk locally and saved in `failures`. `copy` is the
@@ -237,7 +248,7 @@ impl Workbench {
         cancel: &AtomicBool,
     ) -> Result<Merged, Problems> {
         let missing = results.missing();
-        let Results { job, shards } = results;
+        let Results { job, shards, .. } = results;
         if !missing.is_empty() && !cancel.load(Ordering::Relaxed) {
             let listed: Vec<String> = missing.iter().take(20).map(u32::to_string).collect();
             let (count, more) = (missing.len(), if missing.len() > 20 { ", …" } else { "" });
