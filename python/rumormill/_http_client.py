@@ -187,6 +187,9 @@ class Ids:
         self.is_in_body = self.placeholder in create.get("body", "")
         self.form, pattern = ID_FORMS[self.placeholder]
         self.pattern = re.compile(pattern, re.IGNORECASE)
+        # For `list` and `fetch`: how often plain text last mentioned each id, and one record in the rehearsal.
+        self.mentions: dict[str, dict[int, int]] = {"list": {}, "fetch": {}}
+        self.usual: dict[str, int] = {}
 
     def name(self, number: int) -> str:
         return self.form.format(number)
@@ -206,12 +209,19 @@ class Ids:
         own = [*value, *(child for child in value.values() if not isinstance(child, dict | list))]
         return Counter({**counts, **self.in_json(" ".join(map(str, own)))})
 
-    def in_replies(self, replies: list[Reply]) -> Counter[int]:
+    def in_replies(self, replies: list[Reply], fetched: int | None = None) -> Counter[int]:
+        """Counts the records in the pages of `list`, or in the answer to the `fetch` of one id."""
         counts = add_up(self.in_json(reply.document) for reply in replies if isinstance(reply.document, dict | list))
         # A page of text may repeat each id, as in a link and its label.
         mentions = add_up(self.in_text(reply.text) for reply in replies if not isinstance(reply.document, dict | list))
-        usual = min(mentions.values(), default=1)
-        return counts + Counter({number: times // usual for number, times in mentions.items()})
+        request = "list" if fetched is None else "fetch"
+        self.mentions[request] |= {number: times for number, times in mentions.items() if fetched in (None, number)}
+        usual = self.usual.get(request) or min(mentions.values(), default=1)
+        return counts + Counter({number: max(1, times // usual) for number, times in mentions.items()})
+
+    def calibration(self) -> dict[str, int]:
+        """Returns how often each request's text mentions one record, given that none is doubled."""
+        return {request: min(times.values()) for request, times in self.mentions.items() if times}
 
 
 def add_up(counters: Iterable[Counter[int]]) -> Counter[int]:
@@ -274,7 +284,7 @@ class Client:
             raise
         # What is stored under an id need not repeat it.
         exists = not self.ids.is_in_body and reply.text.strip() not in ("", "null", "[]", "{}")
-        return max(self.ids.in_replies([reply])[number], int(exists))
+        return max(self.ids.in_replies([reply], number)[number], int(exists))
 
     def needs_created(self) -> bool:
         return "{created" in json.dumps(self.settings.get("fetch"))
@@ -348,6 +358,7 @@ class Client:
             return {"type": "ok"}
         if self.in_flight or not self.read_lock.acquire(blocking=False):
             return {"type": "fail"}
+        self.ids.usual = call.get("mentions", {})
         try:
             numbers = self.read(call.get("within"))
         finally:
@@ -425,9 +436,9 @@ def main() -> None:
         if call["f"] == "rehearse":
             try:
                 rehearse(client)
-                log("null", sys.stdout)
+                log(json.dumps({"Ok": client.ids.calibration()}), sys.stdout)
             except (Mistake, Unanswered) as error:
-                log(json.dumps(str(error)), sys.stdout)
+                log(json.dumps({"Err": str(error)}), sys.stdout)
             continue
         if call["f"] == "add":
             client.in_flight.add(call["value"])

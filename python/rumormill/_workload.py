@@ -37,6 +37,8 @@ class Operation(NamedTuple):
     # In seconds since the start of the run.
     start: float
     end: float
+    # Whether it is one of the final reads, or of the updates between them.
+    final: bool = False
 
     @property
     def ok(self) -> bool:
@@ -120,12 +122,14 @@ class Workload:
             raise Mistake(f'has an operation() that returned {call!r}; return a pair such as ("add", id)')
         return {"f": call[0], "value": call[1]}
 
-    def check(self, name: str, rows: list[list[Any]]) -> str | None:
+    def check(self, name: str, rows: list[list[Any]], first_final: int | None) -> str | None:
         """Returns the violation, if there is one."""
         history = [
             Operation(id, f, value, type, result, start / 1e9, math.inf if type == "info" else end / 1e9)
             for id, f, value, type, result, start, end in rows
         ]
+        if first_final is not None:
+            history[first_final:] = [it._replace(final=True) for it in history[first_final:]]
         try:
             verdict = self.names[name](history)
         except AssertionError as error:

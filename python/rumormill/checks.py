@@ -56,6 +56,8 @@ class Call(Protocol):
     def start(self) -> float: ...
     @property
     def end(self) -> float: ...
+    @property
+    def final(self) -> bool: ...
 
 
 def some_of(weights: Mapping[str, float], always: Iterable[str] = ()) -> dict[str, float]:
@@ -120,6 +122,7 @@ class Read(NamedTuple):
     """The pairs of a position and a value that a reader or a watch received, in their order.
 
     It should have every entry from the position `first` to `last`, by default those of its own first and last entry.
+    Without `last`, a final read should also have the entries that were acknowledged before the final reads began.
     With a filter, it should have just those whose value `selects` accepts.
     """
 
@@ -166,9 +169,10 @@ class Log:
                 assert earlier < later, f"{_name(read.call)} got position {later} after {earlier}"
 
     def assert_no_gaps(self) -> None:
-        """No reader skips an entry that was acknowledged, or that another has read."""
+        """No reader skips an entry that was acknowledged, or that another has read. No final read lacks the tail."""
         known = {it.position: it for it in reversed(self._entries)}
         positions = sorted(known)
+        self._assert_no_lost_tail()
         for read in self._reads:
             received = {position for position, _ in read.entries}
             first = min(received, default=None) if read.first is None else read.first
@@ -182,6 +186,23 @@ class Log:
                         f"{_name(read.call)} misses {_quote(entry.value)} at position {position}, "
                         f"which {_name(entry.call)} has"
                     )
+
+    def _assert_no_lost_tail(self) -> None:
+        finals = [it for it in self._reads if it.call.final and it.call.ok and it.last is None]
+        began = min((it.call.start for it in finals), default=-math.inf)
+        acknowledged = [it for it in self._writes if it.call.ok and it.position is not None and not it.call.final]
+        acknowledged = [it for it in acknowledged if it.call.end < began]
+        for read in finals:
+            # An empty read with an unknown start may be that of a consumer which has had all entries.
+            sources = [read] if read.entries or read.first is not None else self._reads
+            reached = max((position for it in sources for position, _ in it.entries), default=None)
+            for write in acknowledged:
+                is_beyond = reached is None or write.position > reached
+                is_asked = read.first is None or write.position >= read.first
+                assert not (is_beyond and is_asked and (read.selects is None or read.selects(write.value))), (
+                    f"the final read {_name(read.call)} ends before {_quote(write.value)} at position "
+                    f"{write.position}, which {_name(write.call)} has. If it need not reach the end, give it a `last`"
+                )
 
     def assert_only_written(self) -> None:
         """Each value that was read comes from a write that had begun, and did not fail."""

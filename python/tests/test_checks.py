@@ -57,6 +57,18 @@ def test_an_unknown_write_counts_once_it_is_read():
     assert violated(Read(call(8), [A, C]), Read(call(9), [B])) == ["no_gaps"]
 
 
+def test_a_final_read_reaches_the_last_acknowledged_entry():
+    final = call(9)._replace(final=True)
+    assert violated(Read(final, [A])) == ["no_gaps"]
+    assert violated(Read(final, [], first=0)) == ["no_gaps"]
+    assert violated(Read(final, []), Read(call(8), [A])) == ["no_gaps"]
+    assert violated(Read(final, []), Read(call(8), [A, C])) == []
+    assert violated(Read(final, [A, C])) == []
+    assert violated(Read(final, [A], last=10)) == []
+    assert violated(Read(final, [], first=31)) == []
+    assert violated(Read(final, [A], selects=lambda it: it == "a")) == []
+
+
 def test_numbers_follow_real_time():
     assert_monotonic([(call(1, took=5), 9), (call(2), 3), (call(3), 3)])
     with pytest.raises(AssertionError, match="#7 call has position 8, although #1"):

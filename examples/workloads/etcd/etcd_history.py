@@ -116,7 +116,7 @@ def sightings(history: History) -> list[tuple[Call, Row]]:
 
 
 def single_reads(history: History) -> list[Read]:
-    return [Read(call, [row.entry()]) for call, row in sightings(history)]
+    return [Read(call, [row.entry()], last=row.entry()[0]) for call, row in sightings(history)]
 
 
 @shared

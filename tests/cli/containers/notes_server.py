@@ -13,6 +13,7 @@ TOKEN = os.urandom(4).hex()
 LOG = open("notes", "a+", buffering=1)  # noqa: SIM115
 LOG.seek(0)
 notes = LOG.read().split()
+COPIES = 2 if MODE == "doubles-all" and notes else 1
 
 
 def store(note):
@@ -57,7 +58,7 @@ class Handler(BaseHTTPRequestHandler):
             more = [("Link", f'</pages/{page + 1}>; rel="next"')] if records[7 * page + 7 :] else []
             self.reply(200, records[7 * page : 7 * page + 7], more)
         elif kind == "html":
-            self.reply(200, "".join(f"<a href=/by-text/{note}>{note}</a>" for note in notes))
+            self.reply(200, "".join(f"<a href=/by-text/{note}>{note}</a>" for note in notes * COPIES))
         elif kind == "first":
             self.reply(200, records[:50])
         elif argument:

@@ -44,6 +44,12 @@ fn late_work_is_awaited_and_lost_work_is_found_in_any_form_of_answer() {
 }
 
 #[test]
+fn text_that_mentions_every_id_twice_as_often_as_without_faults_is_doubled() {
+    let project = project();
+    run(&project, "doubles-all", &[CREATE, "list: http://api/html"]).expect(1).expect_stdout(&["doubled: the id of"]);
+}
+
+#[test]
 fn a_client_logs_in_again_and_fetches_by_the_key_of_the_reply() {
     let settings = [
         "login: {url: 'http://api/login', body: {user: alice}}",

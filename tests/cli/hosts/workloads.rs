@@ -31,12 +31,96 @@ fn a_queue_is_drained_at_the_end_which_shows_a_lost_element() {
 #[test]
 fn a_bank_has_the_accounts_amounts_and_total_of_its_options() {
     let folder = folder();
-    let bank = "assert not value or value['from'] + value['to'] == value['amount'] == 1; return {0: -1, 1: 11}";
+    let bank = "assert not value or value['from'] + value['to'] == value['amount'] == 1; items.append(value); \
+        moved = sum(it['to'] - it['from'] for it in items if it); return {0: -1 - moved, 1: 11 + moved}";
     let simulate = |options| simulate(folder.path(), &format!("bank accounts=2 max-transfer=1 {options}"), bank);
     simulate("total=10 negative-balances").expect(0);
     simulate("total=10").expect(1).expect_stdout(&["negative-value"]);
     simulate("total=9 negative-balances").expect(1).expect_stdout(&["add up to 10, not 9"]);
     simulate("accounts=1").expect(2).expect_stderr(&["needs a number from 2"]);
+}
+
+/// Stands in for a bank whose reads lag by a second, and which drops the transfer with this number.
+const BANK_CLIENT: &str = r#"
+import sys, time
+from rumormill.client import serve
+transfers = []
+def call(f, value):
+    if f == "transfer":
+        return transfers.append((time.monotonic(), value))
+    balances = dict.fromkeys(range(4), 0)
+    for number, (at, transfer) in enumerate(transfers, 1):
+        if at + 1 < time.monotonic() and number != int(sys.argv[1]):
+            balances[transfer["from"]] -= transfer["amount"]
+            balances[transfer["to"]] += transfer["amount"]
+    return balances
+serve(call)
+"#;
+
+#[test]
+fn a_bank_may_show_a_transfer_late_but_not_lose_it() {
+    let folder = folder();
+    fs::write(folder.path().join("client.py"), BANK_CLIENT).unwrap();
+    let simulate = |dropped: u32| {
+        let client = format!(r#"host("c", ["python3", "-S", "client.py", "{dropped}"], client = True)"#);
+        write(
+            folder.path(),
+            &format!(r#"[{client}], workload = "bank negative-balances""#),
+            r#"at("0s", clients(1, "1s"))"#,
+        );
+        rumormill(folder.path(), "run t.star --no-record")
+    };
+    simulate(0).expect(0);
+    simulate(6).expect(1).expect_stdout(&["lost-transfer"]);
+}
+
+/// Publishes to a log, of which a read leaves out the end.
+const LOG_WORKLOAD: &str = r#"
+from rumormill.checks import Log, Read, Write
+def operation(id):
+    return ("publish", id) if id % 2 else ("read", None)
+def check(history):
+    writes = [Write(it, it.value, it.result) for it in history if it.f == "publish"]
+    Log(writes, [Read(it, it.result) for it in history if it.f == "read" and it.ok]).assert_no_gaps()
+"#;
+
+#[test]
+fn the_final_reads_of_a_log_show_a_lost_tail() {
+    let folder = folder();
+    fs::write(folder.path().join("log.py"), LOG_WORKLOAD).unwrap();
+    let log = |end| format!("return items.append([len(items), value]) or len(items) - 1 if value else items[:{end}]");
+    simulate(folder.path(), "log.py", &log("")).expect(0);
+    simulate(folder.path(), "log.py", &log("3")).expect(1).expect_stdout(&["the final read", "at position 3"]);
+}
+
+/// Stands in for replicas of a key-value store, and tries them in turn after each update. The last has lost one key.
+const FORGETFUL_CLIENT: &str = r#"
+import sys, time
+from rumormill.client import serve
+texts, reads, began = {}, [], time.monotonic()
+def call(f, value):
+    key, text = value
+    if f != "get":
+        reads.clear()
+        return texts.update({key: text if f == "put" else texts.get(key, "") + text})
+    reads.append(key)
+    is_lost = time.monotonic() > began + 1.5 and key == 1 and len(reads) % int(sys.argv[1]) == 0
+    return [key, "" if is_lost else texts.get(key, "")]
+serve(call)
+"#;
+
+#[test]
+fn the_final_reads_ask_each_of_many_replicas_for_each_key() {
+    let folder = folder();
+    fs::write(folder.path().join("client.py"), FORGETFUL_CLIENT).unwrap();
+    let simulate = |lossy: u32| {
+        let client = format!(r#"host("c", ["python3", "-S", "client.py", "{lossy}"], client = True)"#);
+        let servers = format!(r#"[hosts(16, ["sleep", "1000"]), {client}], workload = "kv""#);
+        write(folder.path(), &servers, r#"at("0s", clients(1, "1s")), at("2s", final_reads())"#);
+        rumormill(folder.path(), "run t.star --no-record")
+    };
+    simulate(1_000).expect(0);
+    simulate(16).expect(1).expect_stdout(&["nonlinearizable"]);
 }
 
 /// Stands in for three replicas, and tries them in turn after each addition.

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::Deployment;
-use crate::roles::rehearsal::Rehearsal;
+use crate::roles::rehearsal::{Mentions, Rehearsal};
 use crate::roles::tester::Tester;
 use crate::{Seen, Supervised};
 
@@ -39,6 +39,8 @@ pub(crate) struct Trial {
     pub has_harness: bool,
     /// Whether the requests of `http_client(..)` have been tried.
     pub has_rehearsed: bool,
+    #[serde(skip_serializing_if = "Mentions::is_empty")]
+    pub mentions: Mentions,
     pub hosts: BTreeMap<String, Usual>,
 }
 
@@ -126,6 +128,11 @@ impl Deployment {
         Ok(arguments)
     }
 
+    /// Returns what the rehearsal of `http_client(..)` has measured, if some answers were plain text.
+    pub(crate) fn mentions(&self) -> Option<&Mentions> {
+        Some(&self.own_tests.trial.as_ref()?.mentions).filter(|mentions| !mentions.is_empty())
+    }
+
     pub(crate) fn usual(&self, number: u32) -> &Usual {
         static UNKNOWN: Usual = Usual { ports: Vec::new(), runs_for: None, is_task: false, suite: None };
         let trial = self.own_tests.trial.as_ref();
@@ -211,9 +218,9 @@ impl Deployment {
             verdict = hosts.iter().find_map(|host| host.role::<Rehearsal>()?.verdict.clone());
             verdict.is_none() && trial.ready_after.is_some()
         });
-        match verdict {
-            Some(Err(why)) => Err(format!("the requests do not work even without faults: {}", mask(&why))),
-            _ => Ok(Trial { has_rehearsed: true, ..trial }),
+        match verdict.transpose() {
+            Err(why) => Err(format!("the requests do not work even without faults: {}", mask(&why))),
+            Ok(mentions) => Ok(Trial { has_rehearsed: true, mentions: mentions.unwrap_or_default(), ..trial }),
         }
     }
 }

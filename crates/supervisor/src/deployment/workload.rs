@@ -134,6 +134,7 @@ impl Own {
             name,
             script: Arc::clone(&script),
             history: History::default(),
+            first_final: None,
         })
     }
 }
@@ -144,10 +145,15 @@ struct Check {
     name: &'static str,
     script: Arc<Mutex<Script>>,
     history: History,
+    /// The index of the first operation of the final reads, once they have begun.
+    first_final: Option<usize>,
 }
 
 impl Monitor for Check {
     fn event(&mut self, event: &Event) -> Result<(), String> {
+        if event.kind == Kind::Fault && event.name == "final_reads" {
+            self.first_final = Some(self.history.operations.len());
+        }
         self.history.observe(event, |_| true)
     }
 
@@ -171,7 +177,8 @@ impl Monitor for Check {
             ])
         };
         let history: Vec<Value> = self.history.operations.iter().map(fields).collect();
-        let violation = lock(&self.script).ask::<Option<String>>(&json!(["check", self.name, history]));
+        let violation =
+            lock(&self.script).ask::<Option<String>>(&json!(["check", self.name, history, self.first_final]));
         violation.map_err(Complaint::invalid)?.map(Complaint::parse).map_or(Ok(()), Err)
     }
 

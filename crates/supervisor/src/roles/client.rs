@@ -126,6 +126,9 @@ impl Role for Client {
         if let Some(calm) = host.calm.as_ref().filter(|_| cx.config.deployment.has_requests()) {
             call["within"] = (calm.end - calm.start - cx.config.deployment.start_allowance()).as_secs_f64().into();
         }
+        if let Some(mentions) = cx.config.deployment.mentions() {
+            call["mentions"] = serde_json::json!(mentions);
+        }
         let line = self.call(id, call);
         self.input += &line;
         Some(Next::Resume)
