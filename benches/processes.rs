@@ -7,9 +7,9 @@ pub fn program() -> PathBuf {
     if let Some(program) = std::env::var_os("RUMORMILL_BENCH_PROGRAM") {
         return program.into();
     }
-    // Benchmark binaries are built as `target/release/deps/NAME-…`.
+    // Benchmark binaries are built as `target/release/build/PACKAGE/HASH/out/NAME`.
     let here = std::env::current_exe().unwrap();
-    let program = here.parent().unwrap().parent().unwrap().join("rumormill");
+    let program = here.ancestors().nth(5).unwrap().join("rumormill");
     assert!(program.exists(), "{} is not there: cargo build --release", program.display());
     program
 }

@@ -65,7 +65,7 @@ fn an_unreachable_broker_is_reported_only_once() {
 /// Repeatedly publishes the trace of a chart that receives the signal `GO`.
 async fn publish_trace(links: Links, keys: Keys) {
     let publisher = Publisher::start(links, Network::Trace, keys);
-    for time in 1..u32::MAX {
+    for time in 1..u64::MAX {
         let cause = Cause { by: "north".into(), time, signal: "GO".into() };
         let stamp = Stamp { by: "east".into(), time: time + 1, cause: Some(cause), chart: None };
         let line = Message::Text("[now] [east] e->GO() red->green".into());

@@ -23,8 +23,14 @@ pub const HOW_TO_INSTALL: &str = "`cargo xtask test --full --only install` insta
 /// Cargo's target directory, into which `cargo xtask test` installs tools.
 #[must_use]
 pub fn target_folder() -> PathBuf {
-    // A test's executable is TARGET/PROFILE/deps/NAME.
-    std::env::current_exe().unwrap().ancestors().nth(3).unwrap().into()
+    profile_folder().parent().unwrap().into()
+}
+
+/// The folder of the running test's profile, which has the binaries and `examples`.
+#[must_use]
+pub fn profile_folder() -> PathBuf {
+    // A test's executable is TARGET/PROFILE/build/PACKAGE/HASH/out/NAME.
+    std::env::current_exe().unwrap().ancestors().nth(5).unwrap().into()
 }
 
 /// Returns a path in [`target_folder`], and fails the calling test if nothing is installed there.

@@ -36,10 +36,11 @@ impl CargoTest {
         Some(Self { package: std::env::var("CARGO_PKG_NAME").ok()?, name, release: !cfg!(debug_assertions), folder })
     }
 
-    /// Returns `target/PROFILE/failures` if this is a test executable.
+    /// Returns `target/PROFILE/failures` if this is a test executable: `target/PROFILE/build/PACKAGE/HASH/out/NAME`.
     pub(crate) fn scratch_folder() -> Option<PathBuf> {
         let executable = std::env::current_exe().ok()?;
-        executable.parent().filter(|folder| folder.ends_with("deps")).map(|deps| deps.with_file_name("failures"))
+        let build = executable.parent().filter(|folder| folder.ends_with("out"))?.ancestors().nth(3)?;
+        build.ends_with("build").then(|| build.with_file_name("failures"))
     }
 
     /// Returns the command that runs this test as a child process serving the protocol of `case`.

@@ -7,8 +7,7 @@ use std::time::Duration;
 
 /// Returns the command for an example that was built with this test.
 fn example(name: &str) -> Command {
-    let this = std::env::current_exe().unwrap();
-    let example = this.ancestors().nth(2).unwrap().join("examples").join(name);
+    let example = rumormill_test_kit::profile_folder().join("examples").join(name);
     assert!(example.exists(), "cargo build -p rumormill-mesh --example {name} builds what this runs");
     Command::new(example)
 }
