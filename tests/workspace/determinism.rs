@@ -37,7 +37,7 @@ const BANNED: [(&str, &str); 29] = [
 ];
 
 /// Permitted uses that cannot affect a run's determinism, as pairs of file and banned identifier.
-const ALLOWED: [(&str, &str); 12] = [
+const ALLOWED: [(&str, &str); 13] = [
     ("crates/sim/src/engine/threads.rs", "std::thread"),
     ("crates/sim/src/explore.rs", "std::thread"),
     ("crates/sim/src/testing/check.rs", "println!("),
@@ -45,6 +45,7 @@ const ALLOWED: [(&str, &str); 12] = [
     ("crates/sim/src/search/kept.rs", "std::fs"),
     ("crates/sim/src/exhaustive/breadth_first.rs", "std::thread"),
     ("crates/sim/src/pipeline/remote.rs", "std::time::Instant"),
+    ("crates/sim/src/search/deadline.rs", "std::time::Instant"),
     ("crates/sim/src/search/rounds.rs", "std::time::Instant"),
     ("crates/sim/src/search/subject/cargo_test.rs", "std::env::var"),
     ("crates/sim/src/search/subject/cargo_test.rs", "std::thread"),

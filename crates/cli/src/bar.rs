@@ -25,7 +25,7 @@ impl Bar {
         Self { began: Wall::now(), bar: Mutex::new(None) }
     }
 
-    /// Sets the progress to `done` of `total`. `words` builds the message and is called only if the bar is visible.
+    /// Sets the progress to `done` of `total`. `words` builds the message and is called only if that can be shown.
     pub fn set(&self, done: u64, total: u64, words: impl FnOnce() -> String) {
         self.show("{bar:30.cyan/dim} {percent:>3} %  {msg}", done, total, words);
     }
@@ -36,8 +36,10 @@ impl Bar {
     }
 
     fn show(&self, template: &str, done: u64, total: u64, words: impl FnOnce() -> String) {
-        if self.began.elapsed() < SHOW_AFTER || !console::user_attended_stderr() {
+        if self.began.elapsed() < SHOW_AFTER {
             return;
+        } else if !console::user_attended_stderr() {
+            return super::heartbeat::say(words);
         }
         let mut bar = self.bar.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         let bar = bar.get_or_insert_with(|| {
@@ -67,11 +69,16 @@ impl Bar {
     }
 }
 
-/// Prints a note on a line of its own, also while a bar is visible.
-pub(crate) fn note_above(text: &str) {
+/// Makes room for other output, if a bar is visible.
+pub(crate) fn clear_line() {
     if console::user_attended_stderr() {
         _ = console::Term::stderr().clear_line();
     }
+}
+
+/// Prints a note on a line of its own, also while a bar is visible.
+pub(crate) fn note_above(text: &str) {
+    clear_line();
     text.lines().for_each(output::note);
 }
 

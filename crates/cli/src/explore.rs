@@ -6,12 +6,14 @@ use rumormill_run::cluster::Work;
 use rumormill_run::{Effort, Order, Search, Workbench};
 
 use super::args::{Choice, JsonArgs, Seeds, positive_duration, seed_range, seeds, threads};
+use super::budget::Budget;
 use super::cluster::{self, args::ClusterArgs, args::FindingArgs, args::ReportArgs};
 use super::exhaustive::ExhaustiveArgs;
+use super::heartbeat::Heartbeat;
 use super::interrupt::Interrupt;
 use super::mutate::{self, MutateArgs, Mutation};
 use super::run::{chosen, print_notes};
-use super::search_report::{Reporter, RowCommand, SearchBar, previous_findings};
+use super::search_report::{Reporter, RowCommand, SearchBar, previous_findings, print_table};
 use super::{CommandResult, Context, Run};
 
 /// Search many seeds for a bug, then shrink, explain and save the failure
@@ -52,7 +54,7 @@ pub(crate) struct SearchArgs {
     /// Try only this seed, without a Compose file's table unless you add --table
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     seed: Option<u64>,
-    /// Stop searching after this much wall time, as in 60s
+    /// End the whole command after this much wall time, as in 60s
     #[arg(long, value_name = "DURATION", value_parser = positive_duration)]
     time_budget: Option<std::time::Duration>,
     /// Run only the seeds, without branching from their rare moments
@@ -87,6 +89,7 @@ impl Run for ExploreArgs {
         if !self.exhaustive.exhaustive {
             return self.search.run(&workbench, &order, self.choice.threads, &self.mutation);
         }
+        let _heartbeat = Heartbeat::start();
         let SearchArgs { seed, time_budget, failures, json, findings, .. } = self.search;
         workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
         let (seed, threads) = (seed.unwrap_or(1), threads(self.choice.threads));
@@ -107,6 +110,7 @@ impl SearchArgs {
         thread_count: Option<u32>,
         mutation: &MutateArgs,
     ) -> CommandResult {
+        let (budget, _heartbeat) = (Budget::starting_now(self.time_budget), Heartbeat::start());
         if mutation.mutate || mutation.mutant.is_some() {
             workbench.check_mutable(order)?;
         }
@@ -140,15 +144,33 @@ impl SearchArgs {
         let threads = threads(thread_count);
         let search = Search { seeds: first..=last, threads, folder: &self.failures, all };
         let mut effort = Effort::default();
-        (effort.time_budget, effort.is_guided) = (self.time_budget, !self.no_guidance);
-        let found = workbench.search(order, &search, effort, |step| bar.show(step), interrupt.flag());
+        // The mutants share the other half of the time.
+        let time = budget.left().map(|left| if mutation.mutate { left / 2 } else { left });
+        (effort.time_budget, effort.is_guided) = (time, !self.no_guidance);
+        let command = RowCommand::new(&workbench.gallery);
+        let row_command = command.clone();
+        let shows_tables = !self.json.json;
+        let searcher = if shows_tables {
+            &workbench.showing_tables(move |table| print_table(table, &row_command))
+        } else {
+            workbench
+        };
+        let found = searcher.search(order, &search, effort, |step| bar.show(step), interrupt.flag());
         bar.clear();
         let found = found?;
         mutate::check_reached(&found)?;
         let title = experiment.as_ref().map_or(&order.experiment, |it| &it.title);
         let title = &found.mutant.as_ref().map_or_else(|| title.clone(), |name| format!("{title}, mutant `{name}`"));
-        let command = RowCommand::new(&workbench.gallery);
-        let reporter = Reporter { title, command, args: &report, previous, workbench, interrupt: &interrupt };
+        let reporter = Reporter {
+            title,
+            command,
+            args: &report,
+            previous,
+            workbench,
+            interrupt: &interrupt,
+            budget,
+            has_shown_table: shows_tables,
+        };
         if mutation.mutate {
             return Mutation { workbench, order, search: &search, effort, found: &found, interrupt: &interrupt }
                 .report(&reporter);

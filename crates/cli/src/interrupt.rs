@@ -4,10 +4,14 @@
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 type Stop = Box<dyn Fn() + Send>;
+
+/// `timeout` sends its `SIGTERM` to the command, and then to its process group. Within this time, those are one request.
+const ECHO: Duration = Duration::from_secs(1);
 
 /// The one that receives the signals.
 static LISTENER: OnceLock<Interrupt> = OnceLock::new();
@@ -18,6 +22,7 @@ static IS_CTRL_C_FOR_CHILD: AtomicBool = AtomicBool::new(false);
 #[derive(Clone, Default)]
 pub struct Interrupt {
     requested: Arc<AtomicBool>,
+    asked_at: Arc<OnceLock<Instant>>,
     stops: Arc<Mutex<Vec<Stop>>>,
 }
 
@@ -41,6 +46,11 @@ impl Interrupt {
     /// Whether the user has requested a stop.
     pub fn is_asked(&self) -> bool {
         self.requested.load(Ordering::SeqCst)
+    }
+
+    /// Returns when that was.
+    pub(crate) fn asked_at(&self) -> Option<&Instant> {
+        self.asked_at.get()
     }
 
     /// The cancellation flag, which is set when the user requests a stop.
@@ -105,9 +115,15 @@ fn is_ignored(kind: SignalKind) -> bool {
 fn stop_or_exit(kind: SignalKind) {
     let code = match LISTENER.get() {
         Some(listener) if !listener.requested.swap(true, Ordering::SeqCst) => {
+            listener.asked_at.get_or_init(Instant::now);
             for stop in listener.stops.lock().unwrap_or_else(PoisonError::into_inner).iter() {
                 stop();
             }
+            return;
+        }
+        Some(listener)
+            if kind == SignalKind::terminate() && listener.asked_at().is_some_and(|at| at.elapsed() < ECHO) =>
+        {
             return;
         }
         Some(_) => 130,

@@ -5,10 +5,11 @@ use rumormill_experiment::{Problem, did_you_mean};
 use rumormill_run::{Effort, Found, Mutant, MutantFate, Order, Search, Workbench};
 
 use super::bar::Bar;
+use super::budget::Budget;
 use super::exit::INCONCLUSIVE;
 use super::interrupt::Interrupt;
 use super::search_report::{Reporter, program, shell_word};
-use super::{CommandResult, Exit, output};
+use super::{CommandResult, Exit, heartbeat, output};
 
 /// The entry of a plan that cuts the power. No other fault shows a missing sync.
 const POWER_CUT: &str = "crash";
@@ -65,7 +66,7 @@ impl Mutation<'_> {
         if !is_json {
             reporter.report(found)?;
         }
-        let mutants = self.search_all(!is_json);
+        let mutants = self.search_all(!is_json, reporter.budget);
         if let Some(MutantFate::BreaksOriginal { found }) = mutants.last().map(|mutant| &mutant.fate) {
             return reporter.report_with(found, &mutants);
         }
@@ -78,8 +79,8 @@ impl Mutation<'_> {
         Ok(self.exit(&mutants))
     }
 
-    /// Searches one mutant after the other, until one reveals a bug of the original.
-    fn search_all(&self, prints: bool) -> Vec<Mutant> {
+    /// Searches one mutant after the other, until one reveals a bug of the original. They share the time that is left.
+    fn search_all(&self, prints: bool, budget: Budget) -> Vec<Mutant> {
         let names = &self.found.safeguards;
         if prints && !names.is_empty() {
             let count = output::plural(names.len() as u64, "mutant");
@@ -88,10 +89,12 @@ impl Mutation<'_> {
         let width = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
         let mut mutants = Vec::new();
         for (done, name) in (0..).zip(names).take_while(|_| !self.interrupt.is_asked()) {
-            let bar = Bar::new();
-            bar.set(done, names.len() as u64, || format!("mutant {} of {}: {name}", done + 1, names.len()));
-            let mutant =
-                self.workbench.search_mutant(name, self.order, self.search, self.effort, self.interrupt.flag());
+            let (bar, words) = (Bar::new(), || format!("mutant {} of {}: {name}", done + 1, names.len()));
+            bar.set(done, names.len() as u64, words);
+            heartbeat::say(words);
+            let mut effort = self.effort;
+            effort.time_budget = budget.left().map(|left| left / (names.len() as u64 - done) as u32);
+            let mutant = self.workbench.search_mutant(name, self.order, self.search, effort, self.interrupt.flag());
             bar.clear();
             if prints {
                 print(&mutant, width);

@@ -2,6 +2,7 @@
 
 mod coverage;
 mod findings;
+mod former;
 pub(crate) mod next;
 mod page;
 mod pass;
@@ -16,6 +17,7 @@ pub(crate) use rumormill_sim::search::shell_word;
 use rumormill_trace::{Finding, Trend};
 
 use super::bar::Bar;
+use super::budget::Budget;
 use super::cluster::args::ReportArgs;
 use super::exit::INCONCLUSIVE;
 use super::interrupt::Interrupt;
@@ -45,6 +47,9 @@ pub(crate) struct Reporter<'a> {
     pub(crate) previous: Vec<Finding>,
     pub(crate) workbench: &'a Workbench,
     pub(crate) interrupt: &'a Interrupt,
+    pub(crate) budget: Budget,
+    /// Whether the search has printed its table when that was done.
+    pub(crate) has_shown_table: bool,
 }
 
 impl Reporter<'_> {
@@ -72,10 +77,11 @@ impl Reporter<'_> {
             self.print_json(found, &findings, mutants);
             doubt.iter().for_each(|why| output::note(&format!("{}: {why}", output::strong("inconclusive"))));
         } else {
-            found.table.iter().for_each(|table| self.print_table(table));
+            found.table.iter().filter(|_| !self.has_shown_table).for_each(|table| print_table(table, &self.command));
             self.print_details(found);
             print_result(found, &findings, doubt.as_deref());
         }
+        former::explain_unaccepted(&found.causes, &findings, &args.accept);
         found.unsaved.iter().for_each(|problem| print_unsaved(problem));
         // An interruption has ended the search, and must not cost its report.
         let is_interrupted = found.cancelled || self.interrupt.is_asked();
@@ -118,14 +124,15 @@ impl Reporter<'_> {
         }
         sections.iter().for_each(|section| output::line(&format!("{section}\n")));
     }
+}
 
-    fn print_table(&self, table: &Table) {
-        let failing = table.rows.iter().find(|row| row.failure.is_some());
-        // The first row has no fault, and so makes a poor example.
-        let Some(example) = failing.or(table.rows.get(1)).or(table.rows.first()) else { return };
-        table::print(table);
-        output::line(&format!("replay a row by its fault, as in\n\n    {}\n", self.command.of(table, example)));
-    }
+pub(crate) fn print_table(table: &Table, command: &RowCommand) {
+    let failing = table.rows.iter().find(|row| row.failure.is_some());
+    // The first row has no fault, and so makes a poor example.
+    let Some(example) = failing.or(table.rows.get(1)).or(table.rows.first()) else { return };
+    crate::bar::clear_line();
+    table::print(table);
+    output::line(&format!("replay a row by its fault, as in\n\n    {}\n", command.of(table, example)));
 }
 
 /// Says why a search without an open finding is no pass.
@@ -156,6 +163,7 @@ fn print_result(found: &Found, findings: &[Finding], doubt: Option<&str>) {
         }
         _ => {
             print_screen(&[headline(found, findings)]);
+            cut_short(found).iter().for_each(|text| output::line(text));
             findings::print(found, findings);
         }
     }
@@ -197,6 +205,12 @@ fn headline(found: &Found, findings: &[Finding]) -> String {
         (false, Some(_)) => format!("No verdict after {runs} ({parts})"),
         (false, None) => format!("No failure in {runs} ({parts})"),
     }
+}
+
+/// Counts the findings for which the time has not sufficed.
+fn cut_short(found: &Found) -> Option<String> {
+    let count = findings::failures(found).filter(|failure| failure.cut_short).count() as u64;
+    (count > 0).then(|| format!("The time was up while shrinking {}.", output::plural(count, "finding")))
 }
 
 /// Counts the rows that the table lacks.

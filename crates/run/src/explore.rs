@@ -1,13 +1,14 @@
 //! Explores many seeds of an experiment, shrinks a failure of each cause, and saves it as an experiment file.
 
 mod failure;
+mod naming;
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rumormill_core::Outcome;
 use rumormill_core::facts::quotation::without_output;
@@ -24,6 +25,7 @@ use super::order::{check_mode, complete_plan};
 use super::saved::{self, Run, ending_of, save};
 use super::variants::Variants;
 use super::{Mode, Order, Resolved, Runnable, Workbench};
+use naming::Source;
 
 pub use super::variants::{Size, TRIES_MAX};
 pub use failure::{Failure, screen, suspect};
@@ -45,10 +47,17 @@ pub struct Search<'a> {
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Effort {
-    /// The wall time after which no further run starts.
+    /// The wall time for the whole search, with its preparation. See [`search::Search::time_budget`].
     pub time_budget: Option<Duration>,
     /// Whether the search is coverage-guided, branching from rarely reached states. Requires a nemesis.
     pub is_guided: bool,
+}
+
+impl Effort {
+    /// Returns what is left of it, if it was given at that time.
+    pub(crate) fn left_since(self, began: Instant) -> Self {
+        Self { time_budget: self.time_budget.map(|budget| budget.saturating_sub(began.elapsed())), ..self }
+    }
 }
 
 impl Default for Effort {
@@ -304,6 +313,14 @@ impl Workbench {
         workbench
     }
 
+    /// Returns a workbench whose searches show their table as soon as it is done.
+    #[must_use]
+    pub fn showing_tables(&self, show: impl Fn(&Table) + Send + Sync + 'static) -> Self {
+        let mut workbench = self.clone();
+        workbench.registry.show_table = Some(Arc::new(show));
+        workbench
+    }
+
     /// Runs a request with every seed in a range, repeating some seeds to detect nondeterminism. The first run that
     /// does not complete is shrunk and saved. `progress` is called after each run, from any thread.
     ///
@@ -364,14 +381,15 @@ impl Workbench {
         cancel: &AtomicBool,
         run: &mut dyn FnMut(&search::Search<'_>) -> Findings,
     ) -> Result<Found, Problems> {
+        let began = Instant::now();
         let prepared = self.prepare_search(order, *search.seeds.start())?;
-        // By the name of a cause: the size of its run before shrinking, and that run's file.
+        // By the key of a cause: the size of its run before shrinking, and that run's file.
         let unshrunk = Mutex::new(BTreeMap::<String, (Size, Option<PathBuf>)>::new());
         let unshrunk = || unshrunk.lock().unwrap_or_else(PoisonError::into_inner);
         let first_failing_row = std::sync::Once::new();
         let size_before = |settings: &Settings, report: &Report, next: &str| {
             let file = || prepared.save_unshrunk(settings, report, search.folder, self.registry.note, next);
-            unshrunk().entry(Cause::name_of(report)).or_insert_with(|| (Size::of(settings, report), file())).0
+            unshrunk().entry(Cause::of(report, 0).key()).or_insert_with(|| (Size::of(settings, report), file())).0
         };
         let report = |step: Progress<'_>| match step {
             Progress::Found { settings, report } => _ = size_before(settings, report, "it will be shrunk at the end"),
@@ -382,6 +400,7 @@ impl Workbench {
                 }
                 progress(Step::Tabled { rows });
             }
+            Progress::Table(table) => self.registry.show_table.iter().for_each(|show| show(table)),
             Progress::Shrinking { tries, settings, report } => {
                 let (was, now) = (size_before(settings, report, "shrinking it"), Size::of(settings, report));
                 progress(Step::Shrinking { seed: settings.seed, tries, was, now });
@@ -389,19 +408,33 @@ impl Workbench {
             _ => {}
         };
         self.registry.corpus.as_deref().map(search::check_corpus).transpose().map_err(Problem::new)?;
-        let plain = prepared.search(search, effort)?.watch(report, cancel);
+        let plain = prepared.search(search, effort.left_since(began))?.watch(report, cancel);
         let findings = run(&self.registry.corpus.iter().fold(plain, search::Search::corpus));
         let (mut failure, mut nondeterminism) = (None, None);
         let mut unsaved = None;
         let kind = prepared.protocol.program().map(|program| program.kind);
+        let source = Source::new(prepared.protocol.program().map(|program| &*program.folder));
+        let causes = source.name_all(findings.causes);
+        // Looking for a mistake takes runs. Once the time is up, only one failure gets them.
+        let mut has_looked = false;
         let mut conclude = |found: Counterexample| -> Result<Failure, Problem> {
-            let saved = prepared.mistake_of(&found).map_or_else(|| Ok(prepared.save(&found, search.folder)), Err);
-            let (was, former) = unshrunk().remove(&found.name()).unzip();
+            let is_over = findings.is_cancelled || effort.left_since(began).time_budget == Some(Duration::ZERO);
+            let may_look = !std::mem::replace(&mut has_looked, true) || !is_over;
+            let mistake = if may_look { prepared.mistake_of(&found) } else { None };
+            let saved = mistake.map_or_else(|| Ok(prepared.save(&found, search.folder)), Err);
+            let cause = Cause::of(&found.report, found.settings.seed);
+            let (was, former) = unshrunk().remove(&cause.key()).unzip();
             former.flatten().filter(|_| !matches!(saved, Ok(Err(_)))).iter().for_each(|file| saved::remove(file));
             let (file, test) = saved?.inspect_err(|problem| unsaved = Some(problem.to_string())).unwrap_or_default();
             let has_hosts = matches!(kind, Some(ProgramKind::Servers | ProgramKind::Maelstrom));
             let row = prepared.row_of(&found.settings);
-            Ok(Failure { file, test, has_hosts, ..Failure::of(found, was, row) })
+            Ok(Failure {
+                name: source.name_among(&causes, cause),
+                file,
+                test,
+                has_hosts,
+                ..Failure::of(found, was, row)
+            })
         };
         let further = findings.further.into_iter().map(&mut conclude).collect::<Result<Vec<_>, _>>()?;
         match findings.finding {
@@ -442,7 +475,7 @@ impl Workbench {
             nondeterminism,
             faults_planned: summary.faults_planned,
             faults_applied: summary.faults_applied,
-            causes: findings.causes,
+            causes,
             inconclusive,
             storm,
             unsaved,

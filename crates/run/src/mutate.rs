@@ -1,6 +1,7 @@
 //! Measures how strong a test is: searches mutants of its servers, each of which lacks one sync or lock.
 
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
 
 use rumormill_experiment::{Problem, Problems, ProgramKind};
 use rumormill_sim::Settings;
@@ -12,6 +13,8 @@ use crate::{Effort, Found, Order, Search, Workbench};
 /// How often the original servers get the plan that has broken a mutant. A mutant has another timing, and so may have
 /// met a bug of the original by luck. Each further seed gives that plan yet another timing.
 const CONTROL_SEEDS: u64 = 8;
+
+const TIME_WAS_UP: &str = "the time was up; raise --time-budget";
 
 /// The result of [`Workbench::search_mutant`].
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -81,7 +84,8 @@ impl Workbench {
         Self { registry: self.registry.clone().with_mutant(name), ..self.clone() }
     }
 
-    /// Runs a search on a mutant, until its first failure. That is neither shrunk nor saved.
+    /// Runs a search on a mutant, until its first failure. That is neither shrunk nor saved. The last quarter of the
+    /// time budget is left for trying that failure on the original.
     #[must_use]
     pub fn search_mutant(
         &self,
@@ -91,9 +95,14 @@ impl Workbench {
         effort: Effort,
         cancel: &AtomicBool,
     ) -> Mutant {
+        let began = Instant::now();
+        if effort.time_budget == Some(Duration::ZERO) {
+            return Mutant { name: name.into(), fate: undecided(TIME_WAS_UP), runs: 0 };
+        }
+        let for_mutant = Effort { time_budget: effort.time_budget.map(|budget| budget / 4 * 3), ..effort };
         // The search of the original has said all that there is to say about the experiment.
         let original = Self { registry: self.registry.clone().silent(), ..self.clone() };
-        let findings = match original.with_mutant(name).search_unshrunk(order, search, effort, cancel) {
+        let findings = match original.with_mutant(name).search_unshrunk(order, search, for_mutant, cancel) {
             Ok(findings) => findings,
             Err(problems) => return Mutant { name: name.into(), fate: undecided(problems), runs: 0 },
         };
@@ -101,8 +110,8 @@ impl Workbench {
         let is_interrupted = || cancel.load(Ordering::Relaxed);
         let fate = match (findings.finding, findings.inconclusive) {
             (Some(Finding::Counterexample(failure)), _) => {
-                match original.control(&failure.settings, order, search, cancel) {
-                    Ok(Some(found)) => MutantFate::BreaksOriginal { found: found.into() },
+                match original.control(&failure.settings, order, search, effort.left_since(began), cancel) {
+                    Ok(Some(fate)) => fate,
                     Ok(None) if is_interrupted() => undecided("interrupted"),
                     Ok(None) => MutantFate::Noticed { finding: failure.name() },
                     Err(problems) => undecided(problems),
@@ -111,7 +120,7 @@ impl Workbench {
             (Some(Finding::Nondeterminism { text, .. } | Finding::Invalid { text, .. }), _) => undecided(text),
             _ if is_interrupted() => undecided("interrupted"),
             (None, Some(inconclusive)) => undecided(inconclusive.text),
-            _ if runs == 0 => undecided("no run ended within the time budget"),
+            _ if runs == 0 => undecided(TIME_WAS_UP),
             (None, None) => MutantFate::Missed,
         };
         Mutant { name: name.into(), fate, runs }
@@ -124,28 +133,35 @@ impl Workbench {
         effort: Effort,
         cancel: &AtomicBool,
     ) -> Result<Findings, Problems> {
+        let began = Instant::now();
         let prepared = self.prepare_search(order, *search.seeds.start())?;
-        let part = prepared.search(search, effort)?.watch(quiet, cancel).run_part(search.seeds.clone());
+        let part =
+            prepared.search(search, effort.left_since(began))?.watch(quiet, cancel).run_part(search.seeds.clone());
         // A search that is cancelled does not shrink its failure.
         let is_over = AtomicBool::new(part.has_failure());
         Ok(prepared.search(search, effort)?.watch(quiet, &is_over).merge(vec![part]))
     }
 
-    /// Returns a failure of the servers as they are, under the concrete plan of a mutant's failure.
+    /// Runs the servers as they are under the concrete plan of a mutant's failure. Returns `None` if they do not fail.
     fn control(
         &self,
         failing: &Settings,
         order: &Order,
         search: &Search<'_>,
+        effort: Effort,
         cancel: &AtomicBool,
-    ) -> Result<Option<Found>, Problems> {
+    ) -> Result<Option<MutantFate>, Problems> {
+        let began = Instant::now();
         let subject = self.prepare_search(order, *search.seeds.start())?.subject()?;
         let seeds = failing.seed..=failing.seed.saturating_add(CONTROL_SEEDS - 1);
-        let control = search::Search::of(subject, seeds, |_| failing.clone());
+        let control =
+            search::Search::of(subject, seeds, |_| failing.clone()).time_budget(effort.left_since(began).time_budget);
         let findings = control.threads(search.threads).guided(false).watch(quiet, cancel).run();
         if !matches!(findings.finding, Some(Finding::Counterexample(_))) {
-            return Ok(None);
+            let is_out_of_time = effort.left_since(began).time_budget == Some(Duration::ZERO);
+            return Ok((is_out_of_time && findings.summary.seeds < CONTROL_SEEDS).then(|| undecided(TIME_WAS_UP)));
         }
-        self.explore_by(order, search, Effort::default(), &|_| {}, cancel, &mut |_| findings.clone()).map(Some)
+        let found = self.explore_by(order, search, Effort::default(), &|_| {}, cancel, &mut |_| findings.clone())?;
+        Ok(Some(MutantFate::BreaksOriginal { found: found.into() }))
     }
 }

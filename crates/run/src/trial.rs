@@ -123,16 +123,21 @@ impl Workbench {
 
     /// Starts a run and waits for it to end. Returns `None` if it cannot start, or if `cancel` stops it.
     pub fn wait_for(&self, resolved: Resolved, cancel: &AtomicBool) -> Option<RunFile> {
+        let is_cancelled = || cancel.load(Ordering::Relaxed);
+        self.wait_until(resolved, &is_cancelled).filter(|_| !is_cancelled())
+    }
+
+    /// Starts a run and waits for it to end, or stops it once `is_over`. Returns `None` if it cannot start.
+    pub fn wait_until(&self, resolved: Resolved, is_over: &dyn Fn() -> bool) -> Option<RunFile> {
         let handle = self.start(resolved, Box::new(())).ok()?;
         while !handle.is_ended() {
-            if cancel.load(Ordering::Relaxed) {
+            if is_over() {
                 handle.stop();
                 break;
             }
             std::thread::sleep(TICK);
         }
-        let file = handle.wait();
-        (!cancel.load(Ordering::Relaxed)).then_some(file)
+        Some(handle.wait())
     }
 }
 

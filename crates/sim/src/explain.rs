@@ -29,7 +29,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use rumormill_check::workload::RECOVERS;
-use rumormill_core::explanation::{Explanation, named_peers};
+use rumormill_core::explanation::{Explanation, Names, named_peers};
 use rumormill_core::facts::Symptom;
 use rumormill_core::plan::Fault;
 use rumormill_core::time::nanos;
@@ -68,7 +68,7 @@ const END_STEPS: usize = 2_000;
 /// How many steps are shown of a service that never recovers.
 const ONSET_STEPS: usize = 4;
 
-const INTERRUPTED: &str = "it is too long to run again after an interruption";
+pub(crate) const TIME_WAS_UP: &str = "the time was up";
 
 impl Subject {
     /// Explains why the run with these settings fails, or returns `None` if it passes. The result depends only on the
@@ -77,20 +77,21 @@ impl Subject {
     /// # Errors
     /// When the settings are invalid, or the protocol panics outside of its handlers.
     pub fn explain(&self, settings: &Settings, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Explanation>, String> {
-        with_explainer(self, settings, is_cancelled, |explainer| Ok(explainer.explain()?.0))
+        with_explainer(self, settings, is_cancelled, &|| false, |explainer| Ok(explainer.explain()?.0))
     }
 
     /// Like [`Subject::explain`], for a run known to fail. Errors become remarks, so the failure is still reported.
-    pub(crate) fn story(&self, settings: &Settings, report: &Report, is_cancelled: &dyn Fn() -> bool) -> Explanation {
-        self.explain(settings, is_cancelled)
+    pub(crate) fn story(
+        &self,
+        settings: &Settings,
+        report: &Report,
+        names: Names,
+        is_cancelled: &dyn Fn() -> bool,
+        is_late: &dyn Fn() -> bool,
+    ) -> Explanation {
+        with_explainer(self, settings, is_cancelled, is_late, |explainer| Ok(explainer.explain()?.0))
             .and_then(|explanation| explanation.ok_or("it passed when it ran again".into()))
-            .unwrap_or_else(|why| {
-                let mut explanation = Explanation::default();
-                explanation.headline = wording::headline(report, &explanation.names, story::SERVICE);
-                explanation.remarks.push(format!("The run could not be explained: {why}"));
-                explanation.advice.clone_from(&explanation.remarks);
-                explanation
-            })
+            .unwrap_or_else(|why| unexplained(report, names, &why))
     }
 
     /// Replays the explained execution with `corrected` parameters, and returns the peer and event of the first
@@ -105,8 +106,18 @@ impl Subject {
             let (one, other) = one.zip(other).map(|both| (both.0.journal, both.1.journal)).unwrap_or_default();
             Ok(steps.into_iter().find(|step| one.details.get(&step.id) != other.details.get(&step.id)))
         };
-        with_explainer(self, settings, &|| false, compare).ok()??.map(|step| (step.peer, step.event))
+        with_explainer(self, settings, &|| false, &|| false, compare).ok()??.map(|step| (step.peer, step.event))
     }
+}
+
+/// Returns an explanation that only names the failure, and says why it has no more.
+pub(crate) fn unexplained(report: &Report, names: Names, why: &str) -> Explanation {
+    let mut explanation = Explanation::default();
+    explanation.headline = wording::headline(report, &names, story::SERVICE);
+    explanation.names = names;
+    explanation.remarks.push(format!("The run could not be explained: {why}"));
+    explanation.advice.clone_from(&explanation.remarks);
+    explanation
 }
 
 /// Simulates the run once and, if it fails, calls `then` with an explainer for it.
@@ -114,20 +125,26 @@ fn with_explainer<T>(
     subject: &Subject,
     settings: &Settings,
     is_cancelled: &dyn Fn() -> bool,
+    is_late: &dyn Fn() -> bool,
     then: impl FnOnce(&Explainer<'_>) -> Result<T, String>,
 ) -> Result<Option<T>, String> {
+    if is_late() {
+        return Err(TIME_WAS_UP.into());
+    }
     guarded(|| {
         let mut run = subject.start(settings, Purpose::Audit)?;
         run.shards.iter_mut().for_each(|shard| shard.activity = Some(Box::default()));
-        advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace_to_repeat(subject, is_cancelled))
-            .ok_or(INTERRUPTED)?;
+        let is_over = with_grace_to_repeat(subject, is_cancelled);
+        advance(&mut run, Instant::MAX, &mut |_| {}, &|| is_late() || is_over()).ok_or(TIME_WAS_UP)?;
         let omitted = activity_of(&run.shards, false).omitted.into_iter().collect();
         let report = run.report();
         let concrete = &Settings { plan: run.concrete_plan(), ..settings.clone() };
         let settings = &Settings { plan: run.scripted_plan(), ..settings.clone() };
         drop(run);
         let fails = report.outcome != Outcome::Completed;
-        fails.then(|| then(&Explainer { subject, settings, concrete, report, omitted, is_cancelled })).transpose()
+        fails
+            .then(|| then(&Explainer { subject, settings, concrete, report, omitted, is_cancelled, is_late }))
+            .transpose()
     })
 }
 
@@ -144,7 +161,10 @@ struct Explainer<'a> {
     report: Report,
     /// What the simulated Linux has ignored or declined in the run.
     omitted: Vec<String>,
+    /// Ends the runs that an explanation can do without.
     is_cancelled: &'a dyn Fn() -> bool,
+    /// Ends all runs.
+    is_late: &'a dyn Fn() -> bool,
 }
 
 struct Recorded {
@@ -356,6 +376,9 @@ impl Explainer<'_> {
         until: u64,
         describe: bool,
     ) -> Result<Recorded, String> {
+        if (self.is_late)() {
+            return Err(TIME_WAS_UP.into());
+        }
         let mut engine = self.subject.start(settings, if describe { Purpose::Record } else { Purpose::Audit })?;
         let describer = describe.then(|| Describer::new(self.subject));
         // The failing run must reach its end, because its final states are shown. Other runs may be cut short.
@@ -370,9 +393,9 @@ impl Explainer<'_> {
             }
         };
         let is_over = with_grace_to_repeat(self.subject, self.is_cancelled);
-        let ended = advance_within(&mut engine, Instant::MAX, events_max, &mut sink, &is_over);
+        let ended = advance_within(&mut engine, Instant::MAX, events_max, &mut sink, &|| (self.is_late)() || is_over());
         if ended.is_none() && engine.events() <= events_max {
-            return Err(INTERRUPTED.into());
+            return Err(TIME_WAS_UP.into());
         }
         facts.output.is_partial = ended.is_none();
         let mut recorded = Recorded { facts, ..Recorded::new(engine) };

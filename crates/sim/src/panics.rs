@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::{Mutex, Once};
 
-use rumormill_core::facts::{Citations, Complaint, Symptom};
+use rumormill_core::facts::{Citations, Complaint, Place, Symptom};
 
 thread_local! {
     static IS_CATCHING: Cell<bool> = const { Cell::new(false) };
@@ -32,7 +32,8 @@ pub(crate) fn catch<T>(run: impl FnOnce() -> T) -> Result<T, Complaint> {
     result.map_err(|payload| match (Complaint::of_unwinding(&*payload), LOCATION.take()) {
         (Complaint::Failed(_, message), Some(location)) if !payload.is::<Complaint>() => {
             let text = format!("panicked at {location}: {message}");
-            Complaint::Failed(Symptom::Panic { location, cited: Citations::parse(&message) }, text)
+            let place = Place::at(&location, &message).into();
+            Complaint::Failed(Symptom::Panic { location, place, cited: Citations::parse(&message) }, text)
         }
         (complaint, _) => complaint,
     })

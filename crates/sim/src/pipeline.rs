@@ -6,6 +6,7 @@ pub(crate) mod remote;
 use std::ops::RangeInclusive;
 
 use crate::exhaustive::{self, Exhaustive, Verdict};
+use crate::search::deadline::Deadline;
 use crate::search::jobs::{Job, Worker};
 use crate::search::part::Failed;
 use crate::search::{Finding, Findings, Part, Search, rounds};
@@ -16,12 +17,12 @@ impl Search<'_> {
     #[must_use]
     #[inline(never)]
     pub fn run(&self) -> Findings {
-        let time_left = rounds::time_left(self);
+        let deadline = Deadline::of(self);
         if let Some(Output::Findings(findings)) = self.in_child(|| Task::Run) {
             return *findings;
         }
-        let search = || rounds::run(self, self.seeds.clone(), time_left());
-        let conclude = |part| merge::merge(self, vec![part], &time_left);
+        let search = || rounds::run(self, self.seeds.clone(), deadline.budget_left());
+        let conclude = |part| merge::merge(self, vec![part], &deadline);
         let Some(guidance) = &self.subject.code_guidance else { return conclude(search()) };
         guidance.begin();
         let part = search();
@@ -34,7 +35,7 @@ impl Search<'_> {
         let findings = conclude(part);
         // A program is never blamed for what the breakpoints in its code may have caused.
         let have_runs_differed = matches!(findings.finding, Some(Finding::Nondeterminism { .. }));
-        let may_repeat = !self.is_cancelled() && time_left().is_none_or(|time| !time.is_zero());
+        let may_repeat = !self.is_cancelled() && deadline.budget_left().is_none_or(|time| !time.is_zero());
         if may_repeat && guidance.end_if_suspect(have_runs_differed) { conclude(search()) } else { findings }
     }
 
@@ -50,12 +51,13 @@ impl Search<'_> {
 
     /// Merges partial results, which must be in seed order, and shrinks the first failure. Without branching, the
     /// result equals that of [`Search::run`]. With branching it may differ, because parts do not share coverage.
+    /// The time budget counts from this call.
     #[must_use]
     #[inline(never)]
     pub fn merge(&self, parts: Vec<Part>) -> Findings {
         match self.in_child(|| Task::Merge(parts.clone())) {
             Some(Output::Findings(findings)) => *findings,
-            _ => merge::merge(self, parts, &|| None),
+            _ => merge::merge(self, parts, &Deadline::of(self)),
         }
     }
 }

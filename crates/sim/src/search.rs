@@ -34,6 +34,7 @@ mod case;
 mod code;
 pub(crate) mod corpus;
 mod counterexample;
+pub(crate) mod deadline;
 mod events;
 pub(crate) mod gravity;
 mod growth;
@@ -58,6 +59,8 @@ pub use case::{Case, shell_word};
 pub use code::CodeGuidance;
 pub use code::{CodeReached, FileReached};
 pub use counterexample::{Counterexample, Tally};
+#[doc(hidden)]
+pub use deadline::overtime;
 pub use growth::{Curve, Growth};
 #[doc(hidden)]
 pub use isolation::Fork;
@@ -88,9 +91,6 @@ pub use crate::shrinker::SHRINK_TRIES_MAX;
 
 /// Returns settings with fewer peers or operations than the given ones, smallest first.
 type Smaller<'a> = dyn Fn(&Settings) -> Vec<Settings> + Sync + 'a;
-
-/// The wall time that shrinking and explaining each get even if the time budget is spent.
-pub(crate) const GRACE: Duration = Duration::from_secs(5);
 
 /// A search over a range of seeds. Without a time budget, its result does not depend on the machine or the threads.
 pub struct Search<'a> {
@@ -155,6 +155,8 @@ pub enum Progress<'a> {
         /// Its fault, if it has failed.
         failed: Option<&'a str>,
     },
+    /// The [`Table`] is done, and the seeds follow.
+    Table(&'a Table),
 }
 
 /// The result of a search.
@@ -252,8 +254,8 @@ impl<'a> Search<'a> {
         Self { is_guided, ..self }
     }
 
-    /// Ends the search after this much wall time, even if seeds are left. Shrinking and explaining also end then with
-    /// what they have, but each gets at least five seconds.
+    /// Ends the search after this much wall time, even if seeds are left. Its failures share the rest of
+    /// that time for shrinking and explaining, and two seconds or 4 % more.
     #[must_use]
     pub fn time_budget(self, budget: Option<Duration>) -> Self {
         Self { time_budget: budget, ..self }

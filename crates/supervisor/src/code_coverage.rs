@@ -24,7 +24,7 @@ use crate::deployment::root::Root;
 use crate::lock;
 use crate::symbols::{self, Entry};
 
-pub(crate) use names::{is_interpreter, is_system_library};
+pub(crate) use names::{in_source, is_interpreter, is_own, is_system_library};
 
 /// The instruction `int3`, with which a program's own breakpoint begins.
 const BREAKPOINT: u8 = 0xcc;

@@ -16,6 +16,7 @@ pub(crate) mod placeholders;
 pub(crate) mod places;
 pub(crate) mod policy;
 pub(crate) mod probing;
+mod replicas;
 pub(crate) mod root;
 mod services;
 pub(crate) mod test_templates;

@@ -350,10 +350,13 @@ impl Machine {
         let policy = Policy { restart: host.policy.restart_after(*fate), ..host.policy };
         if !kernel.has(Behaviour::EveryExitIsJudged) {
             let failed = kernel.take_exits().into_iter().find(|exit| exit.fails_the_command());
-            outcome.failure = failed.map(|exit| Breakdown::of_exit(exit.status(), exit.to_string()));
+            outcome.failure = failed.map(|exit| {
+                Breakdown::of_exit(exit.status(), guest.program.ends.remove(&exit.pid()), exit.to_string())
+            });
             return Ok(());
         }
         for exit in kernel.take_exits() {
+            let place = guest.program.ends.remove(&exit.pid());
             if let Some(job) = jobs.remove(&exit.pid()) {
                 guest.program.end_lines(JOB_STREAMS);
                 outcome.ended_jobs.push((job, JobEnd::Exited(exit.code())));
@@ -362,7 +365,7 @@ impl Machine {
             let has_failed = exit.crash_signal().is_some() || exit.fails_the_command() && !fate.is_stopping;
             fate.has_failed |= has_failed;
             match policy.failure(exit, fate.is_stopping || fate.is_signalled) {
-                Some(why) => _ = outcome.failure.get_or_insert(Breakdown::of_exit(exit.status(), why)),
+                Some(why) => _ = outcome.failure.get_or_insert(Breakdown::of_exit(exit.status(), place, why)),
                 None => outcome.accepted.extend(has_failed.then(|| exit.to_string())),
             }
             // As under systemd, the other processes of a service do not outlive the failure of its main one.

@@ -26,10 +26,12 @@ mod real_files;
 mod regions;
 mod skeleton;
 mod spin;
+mod stack;
 mod start;
 mod stub;
 mod switch_points;
 mod sys;
+mod unwinding;
 
 use std::collections::BTreeMap;
 use std::rc::Rc;

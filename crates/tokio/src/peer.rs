@@ -144,7 +144,8 @@ impl Host {
             Effect::GiveUp(id, why) => cx.publish(GAVE_UP, id, format_args!("the outcome of #{id} is unknown: {why}")),
             Effect::Done => cx.done(),
             Effect::Violate { location, why } => {
-                let symptom = Symptom::Panic { location, cited: Citations::parse(&why) };
+                let place = rumormill_core::facts::Place::parse(&why).unwrap_or_default().into();
+                let symptom = Symptom::Panic { location, place, cited: Citations::parse(&why) };
                 self.violation = Some(Complaint::Failed(symptom, format!("{name}: {why}")));
             }
             Effect::Fail(symptom, why) => {

@@ -1,4 +1,5 @@
-//! A cancelled search ends even in a message storm, in which virtual time hardly advances.
+//! A cancelled search ends even in a message storm, in which virtual time hardly advances. A time budget also bounds
+//! shrinking and explaining.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -6,7 +7,7 @@ use std::time::Duration;
 use rumormill_core::plan::{Latency, Plan};
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Topology};
 use rumormill_sim::Settings;
-use rumormill_sim::search::Search;
+use rumormill_sim::search::{Finding, Progress, Search};
 
 use crate::beacon::Beat;
 
@@ -56,4 +57,72 @@ fn cancellation_interrupts_a_message_storm() {
     let findings = Search::new::<Storm>(1..=1, settings).threads(1).watch(|_| {}, &CANCEL).run();
     assert!(findings.is_cancelled && findings.finding.is_none() && findings.summary.seeds == 0, "{findings:?}");
     assert!((1000..2000).contains(&DELIVERED.load(Ordering::Relaxed)), "{DELIVERED:?}");
+}
+
+thread_local! {
+    static STARTS: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
+}
+
+/// Panics at one of three places.
+#[derive(Clone)]
+struct Brittle;
+
+impl Protocol for Brittle {
+    type Config = ();
+    type Message = Beat;
+    type Timer = ();
+    type Request = Never;
+    type Indication = Never;
+
+    fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        STARTS.set(STARTS.get() + 1);
+        match cx.rng.below(3) {
+            0 => panic!("apples"),
+            1 => panic!("pears"),
+            _ => panic!("plums"),
+        }
+    }
+
+    fn on_message(&mut self, _: &mut Context<'_, Self>, _: PeerId, _: Beat) {}
+}
+
+impl Launch for Brittle {
+    fn config(_: &Parameters) -> Result<(), ParameterError> {
+        Ok(())
+    }
+
+    fn peer((): &(), _: Seat) -> Self {
+        Self
+    }
+}
+
+fn brittle<'a>() -> Search<'a> {
+    Search::new::<Brittle>(1..=20, |seed| Settings::new(seed, 1)).threads(1).all_seeds(true)
+}
+
+#[test]
+fn no_failure_runs_again_once_the_time_is_up() {
+    let part = brittle().run_part(1..=20);
+    let (never, starts_in_time) = (AtomicBool::new(false), std::sync::OnceLock::new());
+    let use_up_the_time = |progress: Progress<'_>| {
+        if matches!(progress, Progress::Shrinking { .. }) && starts_in_time.set(STARTS.get()).is_ok() {
+            std::thread::sleep(Duration::from_secs(2));
+        }
+    };
+    let findings = brittle().time_budget(Some(Duration::ZERO)).watch(use_up_the_time, &never).merge(vec![part]);
+    assert_eq!(starts_in_time.get(), Some(&STARTS.get()));
+    let Some(Finding::Counterexample(first)) = findings.finding else { panic!("no counterexample") };
+    assert_eq!((findings.causes.len(), findings.further.len()), (3, 2));
+    for found in findings.further.iter().chain([&*first]) {
+        let text = found.to_string();
+        assert!(text.contains("panicked at") && text.contains("the time was up before it was shrunk"), "{text}");
+    }
+}
+
+#[test]
+fn a_cause_that_was_not_measured_says_that_the_time_was_up() {
+    let (part, cancelled) = (brittle().run_part(1..=1), AtomicBool::new(true));
+    let findings = brittle().watch(|_| {}, &cancelled).merge(vec![part]);
+    let Some(Finding::Counterexample(found)) = findings.finding else { panic!("no counterexample") };
+    assert_eq!(found.story.turning_point, ["The time was up before its cause was found."]);
 }

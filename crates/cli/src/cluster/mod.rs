@@ -15,6 +15,7 @@ use serde_json::json;
 
 use self::args::{ClusterArgs, ReportArgs};
 use crate::bar::Bar;
+use crate::budget::Budget;
 use crate::interrupt::Interrupt;
 use crate::search_report::{self, Reporter, RowCommand, program, shell_word};
 use crate::{CommandResult, Context, Exit, Failure, Run, output, sweep};
@@ -32,6 +33,7 @@ struct Coordinator<'a> {
     results: Results,
     interrupt: Interrupt,
     bar: Bar,
+    budget: Budget,
 }
 
 /// Runs a job on the cluster given by `--on`, or runs the single shard given by `--shard`.
@@ -57,7 +59,9 @@ pub(crate) fn run(
     let shards = args.shards.unwrap_or(if job.time_budget().is_some() { slots } else { slots.saturating_mul(each) });
     let shards = u64::from(shards).min(job.runs()) as u32;
     let mut coordinator = Coordinator::new(workbench, report, Results::new(job.clone().in_shards(shards)));
+    // A job can wait in Slurm's queue for any time, so there the budget is only that of each shard.
     if cluster.engine != Engine::Slurm {
+        coordinator.budget = Budget::starting_now(job.time_budget());
         coordinator.run_on_agents(&cluster, None)?;
         return coordinator.finish(None);
     }
@@ -260,7 +264,14 @@ fn show(bar: &Bar, job: &Job, runs: u64, all: u64) {
 
 impl<'a> Coordinator<'a> {
     fn new(workbench: &'a Workbench, report: &'a ReportArgs, results: Results) -> Self {
-        Self { workbench, report, results, interrupt: Interrupt::listen(), bar: Bar::new() }
+        Self {
+            workbench,
+            report,
+            results,
+            interrupt: Interrupt::listen(),
+            bar: Bar::new(),
+            budget: Budget::starting_now(None),
+        }
     }
 
     /// Runs `work`, passing it a callback that displays job events.
@@ -330,17 +341,27 @@ impl<'a> Coordinator<'a> {
 
     /// Merges the results and prints them as a local run would.
     fn finish(self, copy: Option<&Path>) -> CommandResult {
-        let Self { workbench, report, results, interrupt, bar } = self;
+        let Self { workbench, report, results, interrupt, bar, budget } = self;
         let is_incomplete = !results.missing().is_empty();
         let title = &results.job().name();
         let progress = |step| search_report::show_shrinking(&bar, step);
-        let merged = workbench.merge(results, copy, &report.failures, progress, interrupt.flag());
+        let merged = workbench.merge_within(results, copy, &report.failures, budget.left(), progress, interrupt.flag());
         bar.clear();
         match merged.map_err(|problems| if is_incomplete { Failure::run(problems) } else { problems.into() })? {
             Merged::Found(found) => {
                 let command = RowCommand::new(&workbench.gallery);
                 let previous = search_report::previous_findings(&report.findings)?;
-                Reporter { title, command, args: report, previous, workbench, interrupt: &interrupt }.report(&found)
+                Reporter {
+                    title,
+                    command,
+                    args: report,
+                    previous,
+                    workbench,
+                    interrupt: &interrupt,
+                    budget,
+                    has_shown_table: false,
+                }
+                .report(&found)
             }
             Merged::Swept(swept, runs) => sweep::report(&swept, &runs, report.csv.as_deref(), report.json, &interrupt),
         }

@@ -5,7 +5,7 @@ use rumormill_core::property::label;
 use rumormill_run::{Cause, Failure, Found};
 use rumormill_trace::{Finding, Suite, Trend};
 
-use super::{next, program, shell_word};
+use super::{former, next, program, shell_word};
 use crate::cluster::args::FindingArgs;
 use crate::output;
 
@@ -34,20 +34,7 @@ pub(super) fn failures(found: &Found) -> impl Iterator<Item = &Failure> {
     found.failure.iter().chain(&found.further)
 }
 
-/// Returns `no_panic/db.py` for `no_panic/db.py:17`.
-fn without_line(name: &str) -> &str {
-    let file = name.trim_end_matches(|it: char| it.is_ascii_digit() || it == ':');
-    if name[file.len()..].starts_with(':') { file } else { name }
-}
-
-/// An edit above a failing line changes its number, but not what the failure says.
-fn is_same(old: &Finding, new: &Finding) -> bool {
-    let words = |finding: &Finding| finding.headline.replace(|it: char| it.is_ascii_digit(), "");
-    old.name == new.name || without_line(&old.name) == without_line(&new.name) && words(old) == words(new)
-}
-
 pub(super) fn all(found: &Found, previous: &[Finding], accepted: &[String]) -> Vec<Finding> {
-    let known = Vec::from_iter(previous.iter().filter(|finding| finding.trend != Trend::Gone));
     let of_cause = |cause: &Cause| {
         let name = cause.name();
         let failure = failures(found).find(|failure| failure.name == name);
@@ -55,24 +42,36 @@ pub(super) fn all(found: &Found, previous: &[Finding], accepted: &[String]) -> V
         let seeds = Vec::from_iter(cause.seeds.iter().map(u64::to_string)).join(", ");
         let text =
             nondeterminism.map_or(format!("no verdict or no shrunk run for the seeds {seeds}"), |it| it.text.clone());
-        let mut finding = Finding {
+        Finding {
             headline: failure.map_or(text.lines().next().unwrap_or_default().into(), |it| it.headline.clone()),
             count: cause.count,
             trend: Trend::New,
-            is_accepted: accepted.iter().any(|it| *it == name || it == without_line(&name)),
+            is_accepted: false,
+            former_names: Some(Vec::new()),
             details: failure.map_or(vec![text], |failure| failure.screen.clone()),
             commands: failure.map(next::of).unwrap_or_default(),
             name,
-        };
-        if known.iter().any(|old| is_same(old, &finding)) {
-            finding.trend = Trend::Ongoing;
         }
-        finding
     };
     let mut findings = Vec::from_iter(found.causes.iter().map(of_cause));
-    let gone = known.into_iter().filter(|old| !findings.iter().any(|finding| is_same(old, finding)));
-    let gone =
-        Vec::from_iter(gone.map(|old| Finding { trend: Trend::Gone, count: 0, is_accepted: false, ..old.clone() }));
+    let mut gone = Vec::new();
+    for old in previous {
+        let heirs = former::heirs(old, &found.causes, &findings);
+        // If an old name now stands for several findings, nobody can tell which of them the user has accepted.
+        if let [only] = heirs[..] {
+            former::inherit(old, &mut findings[only]);
+        }
+        if old.trend == Trend::Gone {
+            continue;
+        }
+        heirs.iter().for_each(|heir| findings[*heir].trend = Trend::Ongoing);
+        if heirs.is_empty() {
+            gone.push(Finding { trend: Trend::Gone, count: 0, is_accepted: false, ..old.clone() });
+        }
+    }
+    for finding in &mut findings {
+        finding.is_accepted = accepted.iter().any(|name| *name == finding.name || former::has_had_name(finding, name));
+    }
     findings.extend(gone);
     findings
 }
@@ -132,17 +131,4 @@ pub(super) fn junit(title: &str, found: &Found, findings: &[Finding], doubt: Opt
     let vacuous = super::pass::unchecked(found).into_iter().map(String::from).filter(|name| has_held(&name));
     let vacuous = vacuous.map(|name| label(&name).into()).collect();
     rumormill_trace::junit(&Suite { title, findings, held, vacuous, doubt })
-}
-
-#[test]
-fn a_finding_that_moves_within_its_file_stays_the_same() {
-    let finding = |name: &str, headline: &str| -> Finding {
-        let json =
-            serde_json::json!({"name": name, "headline": headline, "count": 1, "trend": "new", "is_accepted": false});
-        serde_json::from_value(json).unwrap()
-    };
-    let old = finding("no_panic/db.py:17", "peer 2 raised KeyError: 7");
-    assert!(is_same(&old, &finding("no_panic/db.py:18", "peer 3 raised KeyError: 12")));
-    assert!(!is_same(&old, &finding("no_panic/db.py:40", "peer 2 raised IndexError")));
-    assert!(!is_same(&finding("no_error/exit code 1", "a exited"), &finding("no_error/exit code 2", "a exited")));
 }

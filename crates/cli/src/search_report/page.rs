@@ -1,14 +1,16 @@
 //! `--report FILE`: writes the result of a search as a self-contained page.
 
 use std::path::Path;
-use std::sync::atomic::AtomicBool;
+use std::time::{Duration, Instant};
 
 use rumormill_core::Outcome;
 use rumormill_run::{Cell, Effect, Found, Mutant, MutantFate, Order, Row, legend};
-use rumormill_trace::{Finding, Run, SearchPage, SearchRow};
+use rumormill_trace::{Finding, Run, SearchPage, SearchRow, Trend};
 
-use super::{Reporter, counters, coverage, findings, headline, pass, table, untried};
-use crate::{Failure, output, temp_dir};
+use super::{Reporter, counters, coverage, cut_short, findings, headline, pass, table, untried};
+use crate::{Failure, heartbeat, output, temp_dir};
+
+const SHARE_MIN: Duration = Duration::from_secs(1);
 
 impl Reporter<'_> {
     pub(super) fn write_page(
@@ -44,9 +46,20 @@ impl Reporter<'_> {
             page.legend = legend(table);
         }
         let folder = temp_dir::folder("report").map_err(Failure::run)?;
-        for finding in all {
+        page.remarks.extend(cut_short(found));
+        let mut unrecorded = 0;
+        for (done, finding) in all.iter().enumerate() {
+            heartbeat::say(|| format!("writing the report: finding {} of {}", done + 1, all.len()));
             let failure = findings::failures(found).find(|failure| failure.name == finding.name);
-            page.findings.push((finding.clone(), failure.and_then(|failure| self.record(failure, folder.path()))));
+            let left = all[done..].iter().filter(|finding| finding.trend != Trend::Gone).count() as u32;
+            let run = failure.and_then(|failure| self.record(failure, left, folder.path()));
+            unrecorded +=
+                u64::from(failure.is_some() && run.is_none() && self.budget.left_for_report(self.interrupt).is_some());
+            page.findings.push((finding.clone(), run));
+        }
+        if unrecorded > 0 {
+            let count = output::plural(unrecorded, "finding");
+            page.remarks.push(format!("The time was up before the diagrams and logs of {count} were made."));
         }
         page.runs = findings::runs(found);
         page.exercised = pass::lines(found).join("\n");
@@ -56,15 +69,24 @@ impl Reporter<'_> {
         output::write_text(path, &page.html())
     }
 
-    /// Records the shrunk run, whose diagrams the page shows.
-    fn record(&self, failure: &rumormill_run::Failure, folder: &Path) -> Option<Run> {
+    fn is_out_of_time(&self) -> bool {
+        self.budget.left_for_report(self.interrupt) == Some(Duration::ZERO)
+    }
+
+    /// Records the shrunk run, whose diagrams the page shows. It shares the time with the others of `left` findings.
+    fn record(&self, failure: &rumormill_run::Failure, left: u32, folder: &Path) -> Option<Run> {
+        if self.is_out_of_time() {
+            return None;
+        }
         let mut order = Order::new(failure.file.to_string_lossy());
         order.seed = failure.seed;
         order.record = Some(folder.into());
-        // The first Ctrl-C has ended the search, and the second ends this process.
-        let never = AtomicBool::new(false);
-        let cancel = if self.interrupt.is_asked() { &never } else { self.interrupt.flag() };
-        let file = self.workbench.wait_for(self.workbench.resolve(order).ok()?, cancel)?;
+        // A run that is stopped has nothing to show, so a share is at least that of a few runs.
+        let share = self.budget.left_for_report(self.interrupt).map(|time| (time / left).max(SHARE_MIN));
+        let began = Instant::now();
+        let is_over = || self.is_out_of_time() || share.is_some_and(|share| began.elapsed() >= share);
+        let file = self.workbench.wait_until(self.workbench.resolve(order).ok()?, &is_over)?;
+        file.outcome.filter(|outcome| *outcome != Outcome::Stopped)?;
         Run::open(&file.name, folder).ok()
     }
 }

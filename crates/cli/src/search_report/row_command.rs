@@ -9,6 +9,7 @@ use super::{program, shell_word};
 use crate::explore::SearchArgs;
 
 /// The words of such a command, up to its seed and fault.
+#[derive(Clone)]
 pub(crate) struct RowCommand(String);
 
 impl RowCommand {

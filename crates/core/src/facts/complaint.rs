@@ -7,7 +7,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::quotation::without_output;
-use super::{Citations, ExitStatus, source_location};
+use super::{Citations, ExitStatus, Place, source_location};
 
 /// The start of the error of a check that could not decide. At the end of a run, such an error is no violation.
 pub const UNDECIDED: &str = "undecided: ";
@@ -48,8 +48,11 @@ pub enum Symptom {
     },
     /// A panic or an exception.
     Panic {
-        /// Its place in the source.
+        /// Its file and line, as its report has them.
         location: String,
+        /// Where it has failed.
+        #[serde(default)]
+        place: Box<Place>,
         /// The calls that its message cites.
         cited: Citations,
     },
@@ -57,8 +60,11 @@ pub enum Symptom {
     Exit {
         /// How it has ended.
         status: ExitStatus,
-        /// Where its own output says that it failed. That tells two bugs apart, and never decides a verdict.
+        /// Where its own output says that it failed.
         reported_at: Option<String>,
+        /// Where it has failed.
+        #[serde(default)]
+        place: Box<Place>,
     },
     /// An assertion that a whole program has reported is false.
     Assertion {
@@ -79,6 +85,14 @@ pub enum Symptom {
     Unrecovered {
         /// The name of its host.
         service: String,
+        /// The role of that.
+        #[serde(default)]
+        place: Box<Place>,
+    },
+    /// A host has failed in a way that only the text says.
+    Host {
+        /// Its role.
+        place: Box<Place>,
     },
 }
 
@@ -148,11 +162,11 @@ impl Symptom {
         }
         let message = &without_output(message);
         if let Some(status) = ExitStatus::parse(message) {
-            return Self::Exit { status, reported_at: None };
+            return Self::Exit { status, reported_at: None, place: Box::default() };
         }
         let cited = Citations::parse(message);
         match source_location(message) {
-            Some(location) => Self::Panic { location, cited },
+            Some(location) => Self::Panic { location, place: Place::parse(message).unwrap_or_default().into(), cited },
             None if cited.0.is_empty() => Self::Other,
             None => Self::Anomaly { kind: leading_name(message).into(), cited },
         }
@@ -167,15 +181,35 @@ impl Symptom {
         }
     }
 
+    /// Returns where it has happened, if it is of a kind that has a place.
+    #[must_use]
+    pub fn place(&self) -> Option<&Place> {
+        match self {
+            Self::Panic { place, .. }
+            | Self::Exit { place, .. }
+            | Self::Unrecovered { place, .. }
+            | Self::Host { place } => Some(place),
+            _ => None,
+        }
+    }
+
     /// Whether two failures of one property count as the same bug, so that shrinking may go from one to the other.
     #[must_use]
     pub fn is_like(&self, other: &Self) -> bool {
+        if self.place().map(Place::key) != other.place().map(Place::key) {
+            return false;
+        }
+        let is_in_code = self.place().is_some_and(Place::is_in_code);
         match (self, other) {
-            (Self::Panic { location: ours, .. }, Self::Panic { location: theirs, .. }) => ours == theirs,
-            (Self::Exit { .. }, Self::Exit { .. })
-            | (Self::Hang, Self::Hang)
+            (Self::Panic { location: ours, .. }, Self::Panic { location: theirs, .. }) => is_in_code || ours == theirs,
+            (
+                Self::Exit { status, reported_at: ours, .. },
+                Self::Exit { status: its_status, reported_at: theirs, .. },
+            ) => status == its_status && (is_in_code || ours == theirs),
+            (Self::Hang, Self::Hang)
             | (Self::Unrecovered { .. }, Self::Unrecovered { .. })
-            | (Self::EventLimit, Self::EventLimit) => self == other,
+            | (Self::Host { .. }, Self::Host { .. })
+            | (Self::EventLimit, Self::EventLimit) => true,
             (Self::Anomaly { kind: ours, .. }, Self::Anomaly { kind: theirs, .. }) => ours == theirs,
             (Self::Assertion { name: ours, .. }, Self::Assertion { name: theirs, .. }) => ours == theirs,
             _ => !self.has_identity() && !other.has_identity(),
@@ -315,8 +349,11 @@ mod tests {
 
     #[test]
     fn failures_are_alike_only_if_their_kinds_agree() {
-        let crash =
-            |signal, place: &str| Symptom::Exit { status: ExitStatus::Signal(signal), reported_at: Some(place.into()) };
+        let crash = |signal, place: &str| Symptom::Exit {
+            status: ExitStatus::Signal(signal),
+            reported_at: None,
+            place: Place::at(place, "").into(),
+        };
         assert!(crash(6, "db.c:1").is_like(&crash(6, "db.c:1")));
         assert!(!crash(6, "db.c:1").is_like(&crash(6, "db.c:2")));
         assert!(Symptom::parse("G2: #1 and #2").is_like(&Symptom::parse("G2: #7 and #9")));

@@ -26,7 +26,7 @@ fn in_c(report: &str) -> Option<String> {
 }
 
 /// The innermost frames are often a logger's, so the message tells more. Its numbers and quoted keys differ between runs.
-fn in_go(report: &str) -> Option<String> {
+pub(super) fn in_go(report: &str) -> Option<String> {
     let is_its_message = |line: &&str| line.starts_with("panic: ") || line.starts_with("fatal error: ");
     let message = report.lines().map(str::trim).find(is_its_message)?;
     let is_constant = |word: &&str| !word.contains(|letter: char| letter.is_ascii_digit() || letter == '"');

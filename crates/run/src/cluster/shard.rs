@@ -236,6 +236,22 @@ impl Workbench {
         progress: impl Fn(Step) + Sync,
         cancel: &AtomicBool,
     ) -> Result<Merged, Problems> {
+        self.merge_within(results, copy, failures, None, progress, cancel)
+    }
+
+    /// Like [`Workbench::merge`], with a time budget for shrinking and explaining.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn merge_within(
+        &self,
+        results: Results,
+        copy: Option<&Path>,
+        failures: &Path,
+        time_budget: Option<std::time::Duration>,
+        progress: impl Fn(Step) + Sync,
+        cancel: &AtomicBool,
+    ) -> Result<Merged, Problems> {
         let missing = results.missing();
         let Results { job, shards } = results;
         if !missing.is_empty() && !cancel.load(Ordering::Relaxed) {
@@ -263,6 +279,7 @@ impl Workbench {
             return Ok(Merged::Swept(Box::new(sweep), runs));
         }
         let (order, (search, effort)) = (self.order_of(&job, copy, true)?, search(&job, 1, failures));
+        let effort = Effort { time_budget, ..effort };
         let found = self.for_job(&job).explore_by(&order, &search, effort, &progress, cancel, &mut |search| {
             search.merge(std::mem::take(&mut parts))
         });

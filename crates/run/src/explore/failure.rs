@@ -53,6 +53,8 @@ pub struct Failure {
     pub tries: u32,
     /// Whether the counterexample is locally minimal: no single shrinking step preserves the failure.
     pub minimal: bool,
+    /// Whether the time was up before shrinking had ended.
+    pub cut_short: bool,
     /// The faults and events that led to the failure, one per line.
     pub explanation: Vec<String>,
     /// The names of the peers that have one.
@@ -118,7 +120,7 @@ impl Failure {
         let remark = match row.as_deref() {
             Some("none") => " (without any fault)".into(),
             Some(fault) => format!(" (in the row `{fault}`)"),
-            None => format!(" (seed {}; shrunk to {tally})", found.settings.seed),
+            None => format!(" (seed {}; {})", found.settings.seed, found.shrinking()),
         };
         Self {
             seed: found.settings.seed,
@@ -140,6 +142,7 @@ impl Failure {
             now,
             tries: found.tries,
             minimal: found.is_minimal,
+            cut_short: found.is_cut_short,
             explanation: found.explanation,
             names: found.story.names,
             has_hosts: false,

@@ -19,7 +19,7 @@ use super::{Counterpath, Extent, Verdict};
 use crate::draws::log_uniform;
 use crate::engine::Control;
 use crate::search::subject::{Purpose, advance};
-use crate::search::{Budgets, Counterexample, GRACE, Search, rounds};
+use crate::search::{Budgets, Counterexample, Search, rounds};
 use crate::steering::one;
 use crate::{Report, Settings, StopRule};
 
@@ -44,7 +44,7 @@ pub(super) fn run(search: &Search<'_>, model: &Model<'_>, verdict: &mut Verdict)
     if verdict.held.is_empty() {
         return Ok(());
     }
-    let is_over = rounds::deadline(search, Some(GRACE));
+    let is_over = rounds::deadline(search, Some(search.step_time()));
     let mut events = 0;
     for (number, extent) in (0..RUNS).zip(verdict.completed.clone().into_iter().cycle()) {
         let trial = Trial { search, model, extent: &extent, held: &verdict.held };

@@ -18,8 +18,9 @@ use super::verdict::Counterpath;
 use crate::engine::Control;
 use crate::limits::WRITE_BEHIND_LAG;
 use crate::recoveries::{is_recovery, remove_redundant_recoveries};
+use crate::search::part::FailedRun;
 use crate::search::subject::{Purpose, advance_within, reason};
-use crate::search::{Counterexample, GRACE, Search, rounds};
+use crate::search::{Counterexample, Search, rounds};
 use crate::steering::{InFlight, one};
 use crate::{LATENCY_MIN, Report, Settings, StopRule};
 
@@ -58,7 +59,7 @@ pub(super) fn realize(
     paths: &[Path],
 ) -> Result<(Option<Counterpath>, Option<Box<Counterexample>>), Stop> {
     let mut first = None;
-    let is_over = rounds::deadline(search, Some(GRACE));
+    let is_over = rounds::deadline(search, Some(search.step_time()));
     for (path, violation) in
         paths.iter().enumerate().take_while(|(number, _)| *number == 0 || !is_over()).map(|(_, path)| path)
     {
@@ -136,7 +137,7 @@ pub(super) fn confirm(
         report.violations.iter().any(|violation| violation.property == property).then(|| (report, reason(&run)))
     };
     let result = violating(&settings, events_max)?;
-    let is_over = rounds::deadline(search, Some(GRACE));
+    let is_over = rounds::deadline(search, Some(search.step_time()));
     let (report, reason) =
         prune(
             &mut settings,
@@ -144,7 +145,8 @@ pub(super) fn confirm(
             |candidate, events_max| if is_over() { None } else { violating(candidate, events_max) },
         );
     // The explanation tries similar runs, which can be far longer.
-    Some(Counterexample::explained(search, settings, report, reason, &rounds::deadline(search, Some(2 * GRACE))))
+    let failed = FailedRun { settings, report, reason, names: Default::default(), branched_at: None };
+    Some(Counterexample::explained(search, failed, Some(2 * search.step_time()), &|| false))
 }
 
 /// Returns an interruption that comes after at least this many events, even if they are all at one instant. A run asks

@@ -43,6 +43,8 @@ pub(super) struct Cause {
     pub rise: Option<[Share; 2]>,
     /// A passing neighbour from just before that.
     pub passing: Option<Recorded>,
+    /// Whether the time has ended its measurement.
+    is_cut_short: bool,
 }
 
 /// A moment that has been measured, and one of its neighbours that passes.
@@ -60,6 +62,7 @@ struct Curve<'a> {
     measured: BTreeMap<usize, Measured>,
     runs: u32,
     budget: u64,
+    is_cut_short: bool,
 }
 
 fn is_adverse(fault: &Fault) -> bool {
@@ -91,6 +94,7 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Recorded, steps: &[Step], 
         measured: BTreeMap::new(),
         runs: runs as u32,
         budget,
+        is_cut_short: false,
     };
     let last = curve.moments.len() - 1;
     let spread = if runs > RUNS.0 { SPREAD_MAX } else { 1 };
@@ -124,6 +128,10 @@ impl Curve<'_> {
         let mut measured = Measured { share: Share::default(), passing: None };
         measured.share.time = Instant::from_nanos(time);
         for number in 1..=self.runs {
+            self.is_cut_short = is_cancelled();
+            if self.is_cut_short {
+                return false;
+            }
             let settings = self.neighbour(index, number);
             let run = guarded(|| {
                 let mut run = subject.start(&settings, Purpose::Audit)?;
@@ -131,7 +139,8 @@ impl Curve<'_> {
             });
             let Ok((report, cost)) = run else { return false };
             self.budget = self.budget.saturating_sub(cost);
-            if is_cancelled() {
+            self.is_cut_short = is_cancelled();
+            if self.is_cut_short {
                 return false;
             }
             let Some(report) = report else { continue };
@@ -162,7 +171,11 @@ impl Curve<'_> {
     }
 
     fn conclude(mut self, whole: &Recorded) -> Cause {
-        let mut cause = Cause { curve: self.measured.values().map(|it| it.share).collect(), ..Cause::default() };
+        let mut cause = Cause {
+            curve: self.measured.values().map(|it| it.share).collect(),
+            is_cut_short: self.is_cut_short,
+            ..Cause::default()
+        };
         let Some((before, after)) = self.steepest() else { return cause };
         let share = |index: usize| self.measured.get(&index).map(|measured| measured.share);
         cause.rise = share(before).zip(share(after)).map(Into::into);
@@ -198,6 +211,7 @@ impl Cause {
                     count(first)
                 )
             }
+            _ if self.is_cut_short => "The time was up before its cause was found.".into(),
             (_, Some([low, high]), _) => format!(
                 "No single step was found to decide it. Of the runs that branch off at {}, {} fail; at {}, {}.",
                 time(&low),
@@ -212,7 +226,7 @@ impl Cause {
                     count(last)
                 )
             }
-            _ => "The cause was not measured: the run is too long for that, or the time was up.".into(),
+            _ => "The cause was not measured: the run is too long for that.".into(),
         }
     }
 }

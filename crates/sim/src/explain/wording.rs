@@ -42,7 +42,7 @@ pub(super) fn headline(report: &Report, names: &Names, system: &str) -> String {
     match report.symptom() {
         _ if let Some((who, exception)) = who.as_ref().zip(exception) => format!("{who} raised {exception}"),
         Symptom::Anomaly { kind, .. } if let Some(words) = plain_words(kind) => format!("{system} {words}"),
-        Symptom::Unrecovered { service } => format!("{service} never recovered from the faults"),
+        Symptom::Unrecovered { service, .. } => format!("{service} never recovered from the faults"),
         _ if violation.property == RECOVERS => format!("{system} stopped answering, and never recovered"),
         _ if own_words.is_empty() => format!("{} does not hold", label(&violation.property)),
         _ => match who

@@ -1,17 +1,16 @@
 //! Merges the parts of a search, and has its failures shrunk and explained.
 
-use std::time::Duration;
-
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::coverage::Probe;
 
 use crate::evidence::{self, Summary, Witnessed};
 use crate::search::corpus::Corpus;
+use crate::search::deadline::Deadline;
 use crate::search::part::{Failed, Part};
-use crate::search::{Finding, Findings, GRACE, Growth, Search, Table, rounds};
+use crate::search::{Counterexample, Finding, Findings, Growth, Search, Table};
 use crate::shrinker;
 
-pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, time_left: &dyn Fn() -> Option<Duration>) -> Findings {
+pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, deadline: &Deadline<'_>) -> Findings {
     let growth = if let [only] = &parts[..] { only.growth.clone() } else { Growth::default() };
     let mut parts = parts.into_iter();
     let mut summary = Summary::default();
@@ -65,9 +64,11 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, time_left: &dyn Fn() 
         Failed::Run(mut run) => {
             run.settings.threads = 1;
             run.settings.community = search.settings_of(run.settings.seed).community;
-            let share = time_left().map(|time| (time / left).max(GRACE));
-            let is_over = rounds::deadline(search, share);
-            search.subject.at_home(|| shrinker::confirm(search, *run, summary.events, &is_over))
+            if deadline.has_passed() {
+                return Finding::Counterexample(Counterexample::as_found(&search.subject, *run).into());
+            }
+            let share = deadline.time_left().map(|time| time / left);
+            search.subject.at_home(|| shrinker::confirm(search, *run, summary.events, share, deadline))
         }
         Failed::Nondeterminism { seed, text } => Finding::Nondeterminism { seed, text },
         Failed::Invalid { seed, text } | Failed::Stuck { seed, text, .. } => Finding::Invalid { seed, text },

@@ -4,12 +4,14 @@ use std::fmt;
 use std::time::Duration;
 
 use rumormill_core::Outcome;
-use rumormill_core::explanation::{Explanation, SCREEN_LINES};
+use rumormill_core::explanation::{Explanation, Names, SCREEN_LINES};
 use rumormill_core::plan::{Fault, Plan};
 use serde::{Deserialize, Serialize};
 
+use super::part::FailedRun;
 use super::subject::violations;
-use super::{Case, Cause, GRACE, Search, Subject, rounds};
+use super::{Case, Cause, Search, Subject, rounds};
+use crate::explain::{TIME_WAS_UP, unexplained};
 use crate::recoveries::{is_input, is_recovery};
 use crate::report::counted;
 use crate::search::neighbours::{Neighbourhood, Origin};
@@ -42,6 +44,9 @@ pub struct Counterexample {
     pub tries: u32,
     /// Whether the run is a local minimum: no single shrinking step preserves the failure.
     pub is_minimal: bool,
+    /// Whether the time budget or a cancellation has ended its shrinking.
+    #[serde(default)]
+    pub is_cut_short: bool,
     /// For a failure found by branching, the time at which the run diverged from its seed's passing run.
     pub branched_at: Option<Duration>,
 }
@@ -84,7 +89,11 @@ impl fmt::Display for Tally {
 impl Counterexample {
     /// Explains a failing run.
     pub(crate) fn of(subject: &Subject, settings: Settings, report: Report, is_cancelled: &dyn Fn() -> bool) -> Self {
-        let story = subject.story(&settings, &report, is_cancelled);
+        let story = subject.story(&settings, &report, Names::default(), is_cancelled, &|| false);
+        Self::with_story(subject, settings, report, story)
+    }
+
+    fn with_story(subject: &Subject, settings: Settings, report: Report, story: Explanation) -> Self {
         let time = report.virtual_time;
         let reason = match report.outcome {
             Outcome::Violated => violations(&report, &story.names),
@@ -92,28 +101,49 @@ impl Counterexample {
         };
         let explanation = story.lines();
         let json = Case::json(subject, &settings, &report, &reason);
-        Self { settings, report, reason, explanation, story, json, tries: 0, is_minimal: true, branched_at: None }
+        Self {
+            settings,
+            report,
+            reason,
+            explanation,
+            story,
+            json,
+            tries: 0,
+            is_minimal: true,
+            is_cut_short: false,
+            branched_at: None,
+        }
     }
 
-    /// Explains what a search has found, and measures its neighbours. Each gets a grace period of its own, even if
-    /// `is_over` is already true.
+    /// Tells a failure for which no time is left, without running it again.
+    pub(crate) fn as_found(subject: &Subject, failed: FailedRun) -> Self {
+        let FailedRun { settings, report, reason, names, branched_at } = failed;
+        let story = unexplained(&report, names, TIME_WAS_UP);
+        let found = Self::with_story(subject, settings, report, story);
+        Self { reason, is_minimal: false, is_cut_short: true, branched_at, ..found }
+    }
+
+    /// Explains what a search has found in half of `time`, and measures its neighbours in the rest. Even without time, a
+    /// short run is repeated to tell its steps, until `is_late`.
     pub(crate) fn explained(
         search: &Search<'_>,
-        settings: Settings,
-        report: Report,
-        reason: String,
-        is_over: &dyn Fn() -> bool,
+        failed: FailedRun,
+        time: Option<Duration>,
+        is_late: &dyn Fn() -> bool,
     ) -> Self {
+        let FailedRun { settings, report, reason, names, branched_at } = failed;
         let subject = &search.subject;
-        let is_grace_over = rounds::deadline(search, Some(GRACE));
-        let mut found = Self::of(subject, settings, report, &|| is_over() && is_grace_over());
+        let [is_half_over, is_over] = [2, 1].map(|parts| rounds::deadline(search, time.map(|time| time / parts)));
+        let story = subject.story(&settings, &report, names, &is_half_over, is_late);
+        let mut found = Self { branched_at, ..Self::with_story(subject, settings, report, story) };
         if found.report.outcome != Outcome::Violated {
             found.reason = reason;
         }
         let mut case = Case::of(subject, &found.settings, &found.report, &found.reason);
         let latency = search.settings_of(found.settings.seed).plan.network.latency;
-        let is_grace_over = rounds::deadline(search, Some(GRACE));
-        case.neighbours = Neighbourhood::measure(subject, &found.settings, latency, &|| is_over() && is_grace_over());
+        if !is_late() {
+            case.neighbours = Neighbourhood::measure(subject, &found.settings, latency, &is_over);
+        }
         let mut origin = Settings { peers: found.settings.peers, ..search.origin_of(&found.settings) };
         origin.restrict();
         if let Some(neighbours) = case.neighbours.as_mut().filter(|_| origin.plan.is_adaptive()) {
@@ -126,6 +156,18 @@ impl Counterexample {
     #[must_use]
     pub fn name(&self) -> String {
         Cause::of(&self.report, self.settings.seed).name()
+    }
+
+    /// Says how far it has been shrunk.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shrinking(&self) -> String {
+        let tally = Tally::of(&self.settings.plan);
+        match (self.is_cut_short, self.tries) {
+            (false, _) => format!("shrunk to {tally}"),
+            (true, 0) => "the time was up before it was shrunk".into(),
+            (true, _) => format!("shrunk to {tally} when the time was up"),
+        }
     }
 
     /// Tells it to the author of a test. `size` follows the first sentence.
@@ -143,6 +185,6 @@ impl Counterexample {
 /// One screen. With the variable `RUMORMILL_STEPS`, all steps follow.
 impl fmt::Display for Counterexample {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.tell(&format!(" (shrunk to {})", Tally::of(&self.settings.plan))))
+        f.write_str(&self.tell(&format!(" ({})", self.shrinking())))
     }
 }

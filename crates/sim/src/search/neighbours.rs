@@ -226,7 +226,8 @@ impl Origin {
         let run = guarded(|| {
             let mut run = subject.start(&settings, Purpose::Audit)?;
             let report = advance(&mut run, Instant::MAX, &mut |_| {}, is_cancelled).map(|()| run.report());
-            let is_same = |report: &Report| report.refusal().is_none() && Cause::name_of(report) == self.finding;
+            let is_same =
+                |report: &Report| report.refusal().is_none() && Cause::of(report, seed).is_named(&self.finding);
             let failing = report.filter(is_same).map(|it| (Settings { plan: run.concrete_plan(), ..settings }, it));
             Ok((failing, (subject.cost)(&run.report())))
         });

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use rumormill_check::workload::RECOVERS;
-use rumormill_core::facts::{ExitStatus, Refusal, Symptom};
+use rumormill_core::explanation::Names;
+use rumormill_core::facts::{ExitStatus, Place, Refusal, Symptom};
 use rumormill_core::property::label;
 use serde::{Deserialize, Serialize};
 
@@ -12,6 +13,7 @@ use super::corpus::Covered;
 use super::subject::reason;
 use crate::engine::{CheckedEngine, Control};
 use crate::evidence::{Activity, Witnessed};
+use crate::shard::activity::names_of;
 use crate::{Report, Settings};
 
 /// The maximum number of seeds that a [`Cause`] lists.
@@ -53,6 +55,12 @@ pub struct Cause {
     /// assertion, or a signal or an exit code.
     #[serde(default)]
     pub location: Option<String>,
+    /// Where its first run has failed.
+    #[serde(default)]
+    pub place: Place,
+    /// See [`Cause::name`].
+    #[serde(default)]
+    pub name: String,
     /// The number of failing runs.
     pub count: u64,
     /// The first ten failing seeds.
@@ -60,21 +68,55 @@ pub struct Cause {
 }
 
 impl Cause {
-    pub(crate) fn of(report: &Report, seed: u64) -> Self {
-        let cause = report.violations.first().map_or(report.outcome.name(), |violation| &violation.property).into();
-        Self { cause, location: location_of(report.symptom()), count: 1, seeds: vec![seed] }
+    fn new(cause: &str, location: Option<String>, place: Place, seed: u64) -> Self {
+        let (cause, name) = (cause.into(), String::new());
+        Self { cause, location, place: Place::default(), name, count: 1, seeds: vec![seed] }.at(place)
     }
 
-    /// Returns the [name](Cause::name) of a failing run's cause.
+    /// Returns the cause of a failing run.
     #[doc(hidden)]
     #[must_use]
-    pub fn name_of(report: &Report) -> String {
-        Self::of(report, 0).name()
+    pub fn of(report: &Report, seed: u64) -> Self {
+        let cause = report.violations.first().map_or(report.outcome.name(), |violation| &violation.property);
+        Self::new(cause, location_of(report.symptom()), place_of(report.symptom()), seed)
     }
 
-    /// Returns a name that stays the same from one search to the next, such as `valid_history/lost`.
+    /// Gives it a place, and the name that follows from that.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn at(self, place: Place) -> Self {
+        let name = match place.name() {
+            nowhere if nowhere.is_empty() => label(&self.cause).into(),
+            place => format!("{}/{place}", label(&self.cause)),
+        };
+        Self { place, name, ..self }
+    }
+
+    /// Returns a text that is equal for the failures of one finding, as long as the code does not change.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn key(&self) -> String {
+        format!("{}/{}", self.cause, self.place.key())
+    }
+
+    /// Returns a name that stays the same from one search to the next, such as `valid_history/lost` or
+    /// `no_error/db/replay:SIGSEGV#3fa2c1`. It has the host's role and the place, but no line number.
     #[must_use]
     pub fn name(&self) -> String {
+        self.name.clone()
+    }
+
+    /// Whether it is the finding that a saved failure has under this name, of today's form or the former one. The mark
+    /// of the line does not count, since an attempt at a fix changes it.
+    pub(crate) fn is_named(&self, saved: &str) -> bool {
+        let [ours, theirs] = [&*self.name, saved].map(|name| name.rsplit_once('#').map(|(start, _)| start));
+        saved == self.name || saved == self.former_name() || self.place.is_in_code() && ours == theirs
+    }
+
+    /// Returns the name that older reports and saved failures have for it. That has a line number, and no role.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn former_name(&self) -> String {
         // An absolute path differs between machines.
         let short = |location: &str| {
             location
@@ -90,9 +132,10 @@ impl Cause {
     }
 
     /// Merges this cause into a list that is ordered by first occurrence.
-    pub(crate) fn add_to(self, causes: &mut Vec<Self>) {
-        let Some(same) = causes.iter_mut().find(|known| known.cause == self.cause && known.location == self.location)
-        else {
+    #[doc(hidden)]
+    pub fn add_to(self, causes: &mut Vec<Self>) {
+        let key = self.key();
+        let Some(same) = causes.iter_mut().find(|known| known.key() == key) else {
             return causes.push(self);
         };
         same.count += self.count;
@@ -130,6 +173,8 @@ pub(crate) enum Failed {
 pub(crate) struct FailedRun {
     pub(crate) report: Report,
     pub(crate) reason: String,
+    #[serde(default)]
+    pub(crate) names: Names,
     pub(crate) branched_at: Option<Duration>,
     #[serde(with = "crate::settings::StoredSettings")]
     pub(crate) settings: Settings,
@@ -138,8 +183,8 @@ pub(crate) struct FailedRun {
 impl FailedRun {
     /// Adds it to a list, unless that has a run of the same cause. Returns whether it is new.
     pub(crate) fn add_to(&self, examples: &mut Vec<Self>) -> bool {
-        let name = Cause::name_of(&self.report);
-        let is_new = examples.iter().all(|example| Cause::name_of(&example.report) != name);
+        let key = Cause::of(&self.report, 0).key();
+        let is_new = examples.iter().all(|example| Cause::of(&example.report, 0).key() != key);
         examples.extend(is_new.then(|| self.clone()));
         is_new
     }
@@ -158,7 +203,13 @@ impl Failed {
             Some(refusal) => return Self::Invalid { seed, text: refusal.why().into() },
             None => {}
         }
-        Self::Run(Box::new(FailedRun { report, reason: reason(run), branched_at, settings }))
+        Self::Run(Box::new(FailedRun {
+            report,
+            reason: reason(run),
+            names: names_of(&run.shards),
+            branched_at,
+            settings,
+        }))
     }
 
     /// Returns the settings of a run in which the service has not recovered.
@@ -173,17 +224,36 @@ impl Failed {
             Self::Nondeterminism { seed, .. } => ("nondeterminism", *seed),
             Self::Invalid { seed, .. } | Self::Stuck { seed, .. } => ("invalid", *seed),
         };
-        Cause { cause: cause.into(), location: None, count: 1, seeds: vec![seed] }
+        Cause::new(cause, None, Place::default(), seed)
     }
+}
+
+fn name_of_status(status: ExitStatus) -> Option<String> {
+    match status {
+        ExitStatus::Code(code) => Some(format!("exit code {code}")),
+        ExitStatus::Signal(_) => status.crash_signal().map(String::from),
+    }
+}
+
+/// Returns all that tells a symptom from the others of its property.
+fn place_of(symptom: &Symptom) -> Place {
+    let mut place = symptom.place().cloned().unwrap_or_default();
+    let error = match symptom {
+        _ if !place.file.is_empty() || !place.error.is_empty() => return place,
+        Symptom::Exit { status, .. } => name_of_status(*status),
+        Symptom::Unrecovered { .. } => None,
+        _ => location_of(symptom),
+    };
+    place.error = error.unwrap_or_default().trim_matches('"').into();
+    place
 }
 
 /// See [`Cause::location`].
 fn location_of(symptom: &Symptom) -> Option<String> {
     match symptom {
         Symptom::Panic { location, .. } | Symptom::Exit { reported_at: Some(location), .. } => Some(location.clone()),
-        Symptom::Exit { status: ExitStatus::Code(code), .. } => Some(format!("exit code {code}")),
-        Symptom::Exit { status, .. } => status.crash_signal().map(String::from),
-        Symptom::Assertion { name, .. } | Symptom::Unrecovered { service: name } => Some(name.clone()),
+        Symptom::Exit { status, .. } => name_of_status(*status),
+        Symptom::Assertion { name, .. } | Symptom::Unrecovered { service: name, .. } => Some(name.clone()),
         Symptom::Anomaly { kind, .. } if !kind.is_empty() => Some(kind.clone()),
         _ => None,
     }

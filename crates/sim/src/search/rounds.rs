@@ -21,12 +21,6 @@ pub(crate) fn deadline(search: &Search<'_>, budget: Option<Duration>) -> impl Fn
     move || search.is_cancelled() || budget.is_some_and(|budget| began.elapsed() >= budget)
 }
 
-/// Returns a function that tells how much of the search's time budget is left, counted from this call.
-pub(crate) fn time_left(search: &Search<'_>) -> impl Fn() -> Option<Duration> {
-    let began = std::time::Instant::now();
-    move || search.time_budget.map(|budget| budget.saturating_sub(began.elapsed()))
-}
-
 pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>, time_budget: Option<Duration>) -> Part {
     let is_out_of_time = deadline(search, time_budget);
     // A search that goes on after a failure leaves time to shrink it.
@@ -68,6 +62,7 @@ pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>, time_budget: 
         failure = failure.or(output.failure);
     }
     let table = has_table.then(|| Table::of(&search.opening, *search.seeds.start(), &rows));
+    table.iter().for_each(|table| (search.progress)(Progress::Table(table)));
     while (failure.is_none() || search.tries_all_seeds)
         && !is_over()
         && let Some(jobs) = planner.next_round(summary.seeds)

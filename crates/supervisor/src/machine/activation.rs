@@ -205,8 +205,9 @@ pub(crate) struct Breakdown {
 }
 
 impl Breakdown {
-    pub fn of_exit(status: ExitStatus, why: String) -> Self {
-        Self { symptom: Symptom::Exit { status, reported_at: None }, why }
+    /// `place` is where the process has stood at its end.
+    pub fn of_exit(status: ExitStatus, place: Option<rumormill_core::facts::Place>, why: String) -> Self {
+        Self { symptom: Symptom::Exit { status, reported_at: None, place: place.unwrap_or_default().into() }, why }
     }
 }
 

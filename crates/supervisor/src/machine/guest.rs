@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use nix::libc;
 use rumormill_core::coverage::hash;
-use rumormill_core::facts::Site;
+use rumormill_core::facts::{Place, Site};
 use rumormill_kernel::Errno;
 use rumormill_kernel::linux::{
     ClockPage, Completion, Exit, Guest, JOB_STREAMS, Pid, REPORT_STREAM, Step, Stop, Tid, Tracer,
@@ -51,6 +51,8 @@ pub(crate) struct Program {
     /// Takes the output of jobs in place of `lines`.
     pub job_output: Option<Output>,
     pub last_thread: Tid,
+    /// Where the processes have stood whose failures are not judged yet.
+    pub ends: BTreeMap<Pid, Place>,
     pub functions: FunctionSites,
     pub preemption: Preemption,
 }
@@ -192,6 +194,15 @@ impl Guest for Running<'_> {
     }
 
     fn ending(&mut self, exit: Exit) {
+        if exit.crash_signal().is_some() || exit.fails_the_command() && exit.signal().is_none() {
+            let (mut tracees, thread) = (self.processes.real(), self.program.last_thread);
+            // A process that another one kills has no place of its own.
+            if tracees.process_id(thread) == exit.pid()
+                && let Some(place) = tracees.place_of_end(thread, exit.status())
+            {
+                self.program.ends.insert(exit.pid(), place);
+            }
+        }
         if let Some(watch) = &self.program.watch {
             watch.ending(exit, &mut self.processes.real(), self.program.last_thread);
         }

@@ -103,7 +103,7 @@ impl Supervised {
             (_, JobEnd::NotStarted(_)) => self.refuse(cx.config, what),
             (OnFailure::Ignore, _) => {}
             (OnFailure::Violation, JobEnd::Exited(code)) => {
-                self.break_down(cx.config, Breakdown::of_exit(ExitStatus::Code(*code), what))
+                self.break_down(cx.config, Breakdown::of_exit(ExitStatus::Code(*code), None, what))
             }
             (OnFailure::Error, _) => {
                 let advice = "If it may fail, add on_failure = \"ignore\"; if that is a bug, \"violation\"";

@@ -2,7 +2,7 @@
 
 use rumormill_core::behaviour::Behaviour;
 use rumormill_core::facts::health::{HEALTH, Health};
-use rumormill_core::facts::{Complaint, Refusal, Symptom, source_location};
+use rumormill_core::facts::{Complaint, ExitStatus, Refusal, Symptom, source_location};
 use rumormill_core::secrets::mask;
 use rumormill_core::{Context, Duration};
 
@@ -32,8 +32,24 @@ impl Supervised {
 
     pub(super) fn break_down(&mut self, config: &Config, Breakdown { mut symptom, why }: Breakdown) {
         let last_lines = self.tail.describe();
-        if let Symptom::Exit { reported_at, .. } = &mut symptom {
+        if symptom == Symptom::Other {
+            symptom = Symptom::Host { place: Box::default() };
+        }
+        if let Symptom::Exit { status, reported_at, place } = &mut symptom {
             *reported_at = source_location(&last_lines);
+            // After a bad instruction, a report in the output is of an error that the program has survived.
+            let is_bad_instruction =
+                status.crash_signal().is_some() && *status != ExitStatus::Signal(nix::libc::SIGABRT);
+            if let Some(reported) = self.tail.place().filter(|_| !is_bad_instruction || !place.is_in_code()) {
+                **place = reported;
+            }
+        }
+        if let Symptom::Panic { place, .. }
+        | Symptom::Exit { place, .. }
+        | Symptom::Unrecovered { place, .. }
+        | Symptom::Host { place } = &mut symptom
+        {
+            (place.role, place.hosts) = config.deployment.role_of(&config.hosts, self.number);
         }
         let text = format!("{} {}{last_lines}", self.name(config), mask(&why));
         self.error.get_or_insert(Complaint::Failed(symptom, text));

@@ -85,6 +85,9 @@ impl Supervised {
     pub(crate) fn never_recover(&mut self, cx: &mut Cx<'_>, note: &'static str, why: &str) {
         let service = self.name(cx.config).to_string();
         cx.publish(note, Health::Lost as u64, format_args!("{service} never recovers"));
-        self.break_down(cx.config, Breakdown { symptom: Symptom::Unrecovered { service }, why: why.into() });
+        self.break_down(
+            cx.config,
+            Breakdown { symptom: Symptom::Unrecovered { service, place: Box::default() }, why: why.into() },
+        );
     }
 }

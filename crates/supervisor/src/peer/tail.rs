@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use rumormill_core::escape::terminal;
+use rumormill_core::facts::Place;
 use rumormill_core::facts::quotation::{FIRST_ERROR, LAST_LINES};
 
 /// The number of lines that are kept. A crash report can go on for hundreds after its error.
@@ -56,6 +57,13 @@ impl Tail {
                 )
             }
         }
+    }
+
+    /// Returns where its last report of an error says that the program has failed.
+    pub fn place(&self) -> Option<Place> {
+        let lines = Vec::from_iter(self.lines.iter().map(|line| line.trim_end_matches('\r').to_string()));
+        let start = first_error(&lines).unwrap_or(lines.len().saturating_sub(REPORT_GAP));
+        Place::parse(&lines[start..].join("\n"))
     }
 
     fn quote(&self) -> String {

@@ -55,6 +55,9 @@ pub struct Finding {
     pub trend: Trend,
     /// Whether the user knows it, so that it does not fail the search.
     pub is_accepted: bool,
+    /// The names under which older reports have had it. `None` in such a report, whose names have no roles.
+    #[serde(default)]
+    pub former_names: Option<Vec<String>>,
     /// The screen of its shrunk failure.
     #[serde(skip)]
     pub details: Vec<String>,
