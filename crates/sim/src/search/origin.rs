@@ -74,7 +74,7 @@ impl Assertion {
 
 impl Origin {
     pub(crate) fn has_finding_of(&self, report: &Report) -> bool {
-        Cause::name_of(report) == self.finding
+        Cause::of(report, 0).is_named(&self.finding)
     }
 
     /// Names the failed assertion, unless a search with these counts of runs has reached it.
