@@ -62,7 +62,7 @@ pub(super) fn lines(found: &Found) -> Vec<String> {
     // The table and its basis say this of a Compose file.
     let (tried, mut untried) =
         if found.table.is_none() && summary.seeds > 0 { tried_and_not(found) } else { Default::default() };
-    untried.extend(summary.hidden_races);
+    untried.extend(summary.hidden_races.map(String::from));
     rows.extend([("Tried", tried.join("; ")), ("Not tried", untried.join("; "))]);
     let abandoned =
         (summary.abandoned > 0).then(|| format!("{} with too many events", output::plural(summary.abandoned, "run")));
