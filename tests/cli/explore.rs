@@ -33,7 +33,8 @@ fn a_single_number_of_seeds_is_refused_with_both_spellings() {
 
 #[test]
 fn a_default_search_goes_beyond_a_hundred_cheap_seeds() {
-    let explore = |words: &str| run(folder().path(), format!("explore raft --bug forgets-votes {words}").split(' '));
+    let explore =
+        |words: &str| run(folder().path(), format!("explore raft --bug counts-stale-votes {words}").split(' '));
     explore("--json --seeds 1..100").expect(0);
     let found = explore("--json").expect(1).json();
     assert!(found["held"].as_u64().unwrap() >= 100, "{found:#}");

@@ -11,6 +11,7 @@ use serde_json::json;
 use super::args::{Choice, JsonArgs, positive_duration, threads};
 use super::bar::Bar;
 use super::exit::INCONCLUSIVE;
+use super::heartbeat::Heartbeat;
 use super::interrupt::Interrupt;
 use super::run::chosen;
 use super::search_report::{next, shell_word};
@@ -115,7 +116,7 @@ impl Run for VerifyArgs {
     fn run(self, context: &Context) -> CommandResult {
         let named = [self.choice.experiment()].into_iter().chain(self.more.iter().map(String::as_str));
         let files = named.map(failures_at).collect::<Result<Vec<_>, _>>()?.concat();
-        let (interrupt, began) = (Interrupt::listen(), Instant::now());
+        let (interrupt, began, _heartbeat) = (Interrupt::listen(), Instant::now(), Heartbeat::start());
         let (mut statuses, mut documents, mut errors) = (Vec::new(), Vec::new(), 0);
         for (done, file) in files.iter().enumerate().take_while(|_| !interrupt.is_asked()) {
             let share = self.time_budget.saturating_sub(began.elapsed()) / (files.len() - done) as u32;

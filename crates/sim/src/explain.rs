@@ -68,7 +68,7 @@ const END_STEPS: usize = 2_000;
 /// How many steps are shown of a service that never recovers.
 const ONSET_STEPS: usize = 4;
 
-pub(crate) const TIME_WAS_UP: &str = "the time was up";
+const TIME_WAS_UP: &str = "the time was up";
 
 impl Subject {
     /// Explains why the run with these settings fails, or returns `None` if it passes. The result depends only on the
@@ -111,7 +111,7 @@ impl Subject {
 }
 
 /// Returns an explanation that only names the failure, and says why it has no more.
-pub(crate) fn unexplained(report: &Report, names: Names, why: &str) -> Explanation {
+fn unexplained(report: &Report, names: Names, why: &str) -> Explanation {
     let mut explanation = Explanation::default();
     explanation.headline = wording::headline(report, &names, story::SERVICE);
     explanation.names = names;

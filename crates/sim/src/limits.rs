@@ -40,3 +40,6 @@ pub const PENDING_EVENTS: u64 = 1 << 21;
 
 /// See [`PENDING_EVENTS`].
 pub const PENDING_EVENTS_PER_PEER: u64 = 1 << 10;
+
+/// In runs of up to this many peers, global invariants are checked after every activation.
+pub const EXACT_PEERS: u32 = 256;

@@ -14,12 +14,10 @@ use rumormill_core::property::{Evidence, Invariant, Monitor, Peers, Property, Ru
 use rumormill_core::trace::{Event as TraceEvent, EventId, Kind};
 use rumormill_core::{Instant, PeerId, Protocol};
 
+use crate::limits::EXACT_PEERS;
 use crate::panics::catch;
 use crate::peers::{Cell, UP};
 use crate::recording::Kinds;
-
-/// In runs of up to this many peers, global invariants are checked after every activation.
-pub const EXACT_PEERS: u32 = 256;
 
 /// In runs with more than `EXACT_PEERS` peers, global invariants are checked every `peers / LOOK_PEERS` activations, so
 /// the amortized cost is `LOOK_PEERS` peer states per activation.

@@ -24,6 +24,7 @@ use crate::deployment::root::Root;
 use crate::lock;
 use crate::symbols::{self, Entry};
 
+pub use names::rust_path;
 pub(crate) use names::{in_source, is_interpreter, is_own, is_system_library};
 
 /// The instruction `int3`, with which a program's own breakpoint begins.

@@ -31,6 +31,7 @@ mod tracer;
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use {
+    code_coverage::rust_path,
     deployment::Deployment,
     deployment::container::OpenImage,
     deployment::environment::Environment,

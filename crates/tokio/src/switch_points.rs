@@ -10,7 +10,7 @@ use std::sync::Arc;
 use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind};
 use object::read::elf::ElfFile64;
 use object::{Object, ObjectSection, ObjectSymbol, SymbolKind};
-use rumormill_supervisor::SwitchPoint;
+use rumormill_supervisor::{SwitchPoint, rust_path};
 
 /// The modules whose functions synchronize.
 const SYNCHRONIZING: &[&str] = &[
@@ -32,16 +32,16 @@ const SYNCHRONIZING: &[&str] = &[
 
 /// Further ones, which the saved failures of release 0.1.3 have run without.
 const SYNCHRONIZING_SINCE_FORMAT_2: &[&str] = &[
-    "alloc::sync::Arc<T,A>::get_mut",
-    "alloc::sync::Arc<T,A>::into_inner",
-    "alloc::sync::Arc<T,A>::make_mut",
-    "alloc::sync::Arc<T,A>::strong_count",
-    "alloc::sync::Arc<T,A>::try_unwrap",
-    "alloc::sync::Arc<T,A>::weak_count",
-    "alloc::sync::Weak<T,A>::",
+    "alloc::sync::Arc::get_mut",
+    "alloc::sync::Arc::into_inner",
+    "alloc::sync::Arc::make_mut",
+    "alloc::sync::Arc::strong_count",
+    "alloc::sync::Arc::try_unwrap",
+    "alloc::sync::Arc::weak_count",
+    "alloc::sync::Weak::",
     "once_cell::sync::",
     "tokio::runtime::task::abort::",
-    "tokio::runtime::task::join::JoinHandle<T>::",
+    "tokio::runtime::task::join::JoinHandle::",
     "tokio_util::sync::",
 ];
 
@@ -116,16 +116,14 @@ enum Kind {
     Other,
 }
 
-/// Recognizes most symbols, such as `_ZN4core3ptr..` and `_ZN70_$LT$alloc..vec..`, without the cost of demangling.
+/// Recognizes most symbols without the cost of demangling. A symbol first names the crate and the module that define it,
+/// as in `_RNvNtCs1a2b_4core3ptr..`.
 fn is_plainly_trusted(symbol: &str) -> bool {
-    let is_length = |it: char| it.is_ascii_digit();
-    let Some(path) = symbol.strip_prefix("_ZN").map(|it| it.trim_start_matches(is_length)) else { return false };
-    let path = path.strip_prefix("_$LT$").unwrap_or(path);
-    let rest = ["core", "alloc", "serde_json", "rumormill_kernel", "rumormill_sim"]
-        .iter()
-        .find_map(|it| path.strip_prefix(it));
-    let module = rest.filter(|it| it.starts_with(is_length) || it.starts_with(".."));
-    module.is_some_and(|it| !it.starts_with("4sync") && !it.starts_with("..sync"))
+    let Some((_, path)) = symbol.strip_prefix("_R").and_then(|it| it.split_once("Cs")?.1.split_once('_')) else {
+        return false;
+    };
+    let crates = ["4core", "5alloc", "10serde_json", "16rumormill_kernel", "13rumormill_sim"];
+    crates.iter().find_map(|it| path.strip_prefix(it)).is_some_and(|module| !module.starts_with("4sync"))
 }
 
 fn kind_of(symbol: &str) -> Kind {
@@ -133,11 +131,8 @@ fn kind_of(symbol: &str) -> Kind {
         return Kind::Other;
     }
     // Whatever is not Rust has the threads of its own library, which wait in system calls.
-    let Ok(name) = rustc_demangle::try_demangle(symbol) else { return Kind::Other };
-    let name = format!("{name:#}");
-    // A method of a trait is named as in `<Type as Trait>::method`.
-    let path = name.trim_start_matches(['<', '&']).trim_start_matches("mut ");
-    let is_in = |modules: &[&str]| modules.iter().any(|module| path.starts_with(module));
+    let Some(name) = rust_path(symbol) else { return Kind::Other };
+    let is_in = |modules: &[&str]| modules.iter().any(|module| name.starts_with(module));
     let unless_inert =
         |since| if INERT.iter().any(|end| name.ends_with(end)) { Kind::Other } else { Kind::Synchronizes(since) };
     if is_in(SYNCHRONIZING) {
@@ -149,7 +144,7 @@ fn kind_of(symbol: &str) -> Kind {
     } else if is_in(TRUSTED) {
         Kind::Other
     } else {
-        Kind::IsUnderTest(name.replace("::{{closure}}", "").into())
+        Kind::IsUnderTest(name.replace("::{closure}", "").into())
     }
 }
 

@@ -137,7 +137,8 @@ fn a_saved_counterexample_fails_until_the_protocol_is_fixed() {
     let file = std::fs::read_dir(folder.path()).unwrap().next().unwrap().unwrap().path();
     assert!(text.contains(&format!("replay::<Ladder<3>>({file:?})")), "{text}");
     assert!(replay::<Ladder<3>>(&file).unwrap_err().to_string().contains("property is_low was violated"));
-    assert_eq!(replay::<Ladder<4>>(&file).unwrap().outcome, Outcome::Completed);
+    assert!(replay::<Ladder<4>>(&file).unwrap_err().to_string().contains("a new search has the same finding"));
+    assert_eq!(replay::<Ladder<200>>(&file).unwrap().outcome, Outcome::Completed);
 
     let other_protocol = replay::<crate::beacon::Beacon>(&file).unwrap_err().to_string();
     assert!(other_protocol.contains("is_low, which is not a property of"), "{other_protocol}");

@@ -68,7 +68,7 @@ fn a_loop_that_begins_just_before_the_end_fails_the_run() {
 fn a_long_computation_gets_no_verdict_and_names_the_limit() {
     let counts = |it: &mut Cluster| later(it, || Ok(_ = (0..u64::MAX).map(black_box).max()));
     let text = fails(&["it has run for 500ms without a system call", "raise Cluster::loop_timeout"], counts);
-    assert!(!text.contains("violated") && !text.contains("function _ZN"), "{text}");
+    assert!(!text.contains("violated") && !text.contains("function _R"), "{text}");
 }
 
 #[test]

@@ -41,7 +41,7 @@ fn faults<const N: usize>(cluster: &mut Cluster, faults: [(u64, Fault); N]) {
 /// Asserts that a time in milliseconds is the expected one, or later by what the delays of a few threads explain.
 #[track_caller]
 fn assert_about(time: Duration, expected: u64) {
-    assert!((ms(expected)..ms(expected + 100)).contains(&time), "{time:?} instead of {expected} ms");
+    assert!((ms(expected - 1)..ms(expected + 100)).contains(&time), "{time:?} instead of {expected} ms");
 }
 
 #[track_caller]

@@ -119,10 +119,8 @@ fn a_partition_stalls_a_connection_until_it_heals_or_times_out() {
             assert_eq!((ping(&mut stream).await?, start.elapsed().as_millis() / 100), (1, 47));
             sleep(ms(2000)).await;
             let start = Instant::now();
-            assert_eq!(
-                (TcpStream::connect("echo:7").await.unwrap_err().kind(), start.elapsed().as_secs()),
-                (TimedOut, 127)
-            );
+            assert_eq!(TcpStream::connect("echo:7").await.unwrap_err().kind(), TimedOut);
+            assert_about(start.elapsed(), 127_000);
             let start = Instant::now();
             assert_eq!((ping(&mut stream).await.unwrap_err().kind(), start.elapsed().as_secs() / 60), (TimedOut, 16));
             Ok(())

@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use super::part::FailedRun;
 use super::subject::violations;
 use super::{Case, Cause, Search, Subject, rounds};
-use crate::explain::{TIME_WAS_UP, unexplained};
 use crate::recoveries::{is_input, is_recovery};
 use crate::report::counted;
 use crate::search::neighbours::Neighbourhood;
@@ -119,7 +118,7 @@ impl Counterexample {
     /// Tells a failure for which no time is left, without running it again.
     pub(crate) fn as_found(subject: &Subject, failed: FailedRun) -> Self {
         let FailedRun { settings, report, reason, names, branched_at } = failed;
-        let story = unexplained(&report, names, TIME_WAS_UP);
+        let story = subject.story(&settings, &report, names, &|| true, &|| true);
         let found = Self::with_story(subject, settings, report, story);
         Self { reason, is_minimal: false, is_cut_short: true, branched_at, ..found }
     }

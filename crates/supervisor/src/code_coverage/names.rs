@@ -58,6 +58,30 @@ fn of_rust(symbol: &str) -> Option<String> {
     rustc_demangle::try_demangle(symbol).ok().map(|name| format!("{name:#}"))
 }
 
+/// Returns the path of a function of Rust without its generic arguments and its trait, which is the same for both of
+/// Rust's manglings: `alloc::sync::Weak::upgrade`, or `db::load::{closure}`.
+#[must_use]
+pub fn rust_path(symbol: &str) -> Option<String> {
+    let name = of_rust(symbol)?.replace("->", "");
+    let (qualified, is_qualified) = (name.trim_start_matches('<'), name.starts_with('<'));
+    let (mut path, mut depth, mut is_trait) = (String::new(), 0, false);
+    for (index, letter) in qualified.char_indices() {
+        match letter {
+            '<' => depth += 1,
+            '>' if depth > 0 => depth -= 1,
+            '>' => is_trait = false,
+            _ if depth > 0 || is_trait => {}
+            ' ' if is_qualified && qualified[index..].starts_with(" as ") => is_trait = true,
+            _ => path.push(letter),
+        }
+    }
+    let mut parts = Vec::new();
+    for part in path.trim_start_matches('&').trim_start_matches("mut ").split("::").filter(|part| !part.is_empty()) {
+        parts.push(if part == "{{closure}}" || part.starts_with("{closure#") { "{closure}" } else { part });
+    }
+    Some(parts.join("::"))
+}
+
 /// For a symbol of C, C++ or Rust.
 pub fn is_own(symbol: &str) -> bool {
     let Some(path) = of_rust(symbol) else { return !OF_C.iter().any(|start| symbol.starts_with(start)) };
@@ -81,7 +105,7 @@ pub fn is_own_go(name: &str) -> bool {
 pub fn in_source(symbol: &str) -> String {
     let parts = [".cold", ".constprop.", ".isra.", ".llvm.", ".lto_priv.", ".part."];
     let end = parts.iter().filter_map(|part| symbol.find(part)).min().filter(|_| !symbol.contains('/'));
-    of_rust(symbol).unwrap_or_else(|| symbol[..end.unwrap_or(symbol.len())].into())
+    rust_path(symbol).unwrap_or_else(|| symbol[..end.unwrap_or(symbol.len())].into())
 }
 
 #[test]
@@ -97,4 +121,16 @@ fn standard_libraries_are_not_a_programs_own() {
     let standard = ["net/http.(*Server).Serve", "type:.eq.shop/cart.Item", "gogo"];
     assert_eq!((own.map(is_own_go), standard.map(is_own_go)), ([true; 3], [false; 3]));
     assert_eq!(["flush.part.0.cold", "shop/cart.coldStart"].map(in_source), ["flush", "shop/cart.coldStart"]);
+}
+
+#[test]
+fn both_manglings_of_rust_give_one_path() {
+    let upgrade = [
+        "_ZN5alloc4sync13Weak$LT$T$GT$7upgrade17h0123456789abcdefE",
+        "_RNvMNtC5alloc4syncINtNtC5alloc4sync4WeakhE7upgrade",
+    ];
+    assert_eq!(upgrade.map(in_source), ["alloc::sync::Weak::upgrade"; 2]);
+    let closure = ["_ZN2db4load28_$u7b$$u7b$closure$u7d$$u7d$17h0123456789abcdefE", "_RNCINvC2db4loadhE0"];
+    assert_eq!(closure.map(in_source), ["db::load::{closure}"; 2]);
+    assert_eq!(in_source("_RNvXC2dbNtC2db4PageNtNtC4core3fmt5Debug3fmt"), "db::Page::fmt");
 }

@@ -53,5 +53,5 @@ pub fn name_at(path: &str, offset: u64) -> Option<String> {
     let address = text.address() + offset.checked_sub(text_offset)?;
     let mut symbols = file.symbols().chain(file.dynamic_symbols());
     let symbol = symbols.find(|symbol| (symbol.address()..symbol.address() + symbol.size()).contains(&address))?;
-    symbol.name().ok().map(|name| format!("{:#}", rustc_demangle::demangle(name)))
+    symbol.name().ok().map(crate::code_coverage::in_source)
 }
