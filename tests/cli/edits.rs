@@ -200,6 +200,31 @@ fn of_a_compose_file_whose_row_fails() {
 }
 
 #[test]
+fn the_check_of_another_service_does_not_stand_in_for_a_lost_one() {
+    let project = stack();
+    let other = "  db: {image: 'sh:1', command: sleep infinity, healthcheck: {test: 'true', interval: 9s}}\n";
+    project.write("compose.yaml", &format!("{STACK}{other}"));
+    project.run("explore compose.yaml --threads 1").expect(1);
+    project.write("compose.yaml", &format!("{}{other}", STACK.replace("healthcheck:", "x-healthcheck:")));
+    // Without time, only the comparison of the files can name the cause.
+    project.run("verify failures --time-budget 1ms").expect(CANNOT_TELL).expect_stdout(&["app has lost its health"]);
+}
+
+#[test]
+fn another_bug_that_ends_most_runs_may_hide_a_failure() {
+    let project = Project::empty();
+    project.write("p.py", DEPOSITS);
+    project.write("t.star", DEPOSITS_EXPERIMENT);
+    project.run("explore t.star").expect(1);
+    // Only the new search has these faults.
+    let faults = r#"faults = [at("100ms", crash(1)), at("150ms", restart(1)), "#;
+    project.write("t.star", &DEPOSITS_EXPERIMENT.replace("faults = [", faults).replace(r#", 0)]"#, ", 1000)]"));
+    project
+        .write("p.py", &DEPOSITS.replace("        self.total, ", "        assert cx.now == 0\n        self.total, "));
+    project.run("verify failures").expect(CANNOT_TELL).expect_stdout(&["no_panic", "may hide it"]);
+}
+
+#[test]
 fn a_variable_counts_as_it_is_today_and_run_repeats_the_past() {
     let project = stack();
     let with = |value: &str, words: &str| {

@@ -72,7 +72,11 @@ fn merge_rejects_shards_of_modified_experiment() {
 fn merge_rejects_shards_that_imported_different_modules() {
     let folder = folder();
     let protocol = fs::read_to_string(crate::support::root().join("examples/python/abd.py")).unwrap();
-    fs::write(folder.path().join("abd.py"), protocol + "\nimport tuning\n").unwrap();
+    fs::write(
+        folder.path().join("abd.py"),
+        protocol.replace(r#"cx.config["write_back"]"#, "True") + "\nimport tuning\n",
+    )
+    .unwrap();
     let search = |shard: u32, module: &str| {
         fs::write(folder.path().join("tuning.py"), module).unwrap();
         run(folder.path(), &format!("explore abd.py --seeds 1..2 --shard {shard}/2")).expect(0);

@@ -137,3 +137,15 @@ fn a_failure_that_needed_shared_globals_runs_isolated_and_is_not_called_fixed() 
     let verdict = run(directory.path(), ["verify", "failures"]).expect(3);
     verdict.expect_stdout(&["cannot tell", "shared their globals"]);
 }
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn a_failure_still_names_its_experiment_and_its_assertion() {
+    let project = crate::support::project::Project::empty();
+    fixture::unpack_into("found-by.tar.gz", project.path());
+    project.run("verify failures").expect(1);
+    project.write("t.star", &project.read("t.star").replace("\"5\"", "\"2\""));
+    project.run("verify failures").expect(0);
+    project.write("a.sh", &project.read("a.sh").replace("small", "other"));
+    project.run("verify failures").expect(3).expect_stdout(&["\"small\" is gone"]);
+}

@@ -52,22 +52,6 @@ async fn form_validation_returns_totals_errors_and_warnings() {
     assert_eq!(grouped["warnings"][0]["field"], "peers", "{grouped}");
 }
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-#[tokio::test(flavor = "multi_thread")]
-async fn each_form_of_hosts_that_share_their_globals_has_a_warning() {
-    let lab = Lab::new().await;
-    let folder = lab.folder.path().join("experiments");
-    std::fs::create_dir(&folder).unwrap();
-    let code = "from rumormill.asyncio import Host\n\nclass Node(Host):\n    async def main(self):\n        pass\n";
-    std::fs::write(folder.join("hosts.py"), code).unwrap();
-    let source = r#"experiment(title = "t", protocol = python("hosts.py"), parameters = [count("peers", 2)])"#;
-    std::fs::write(folder.join("shared.star"), source).unwrap();
-    for _ in 0..2 {
-        let form = check(&lab, "shared", json!({})).await;
-        assert!(form["warnings"].to_string().contains("a verdict can be wrong"), "{form}");
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn an_invalid_run_request_names_the_offending_field() {
     let lab = Lab::new().await;

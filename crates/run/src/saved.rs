@@ -110,6 +110,8 @@ pub(super) fn save(
     if comment.len() > COMMENT_BYTES_MAX {
         comment.replace_range(comment.floor_char_boundary(COMMENT_BYTES_MAX).., "…");
     }
+    // `maelstrom explore` makes up its experiment, so there is no file that could change.
+    let found_by = found_by.filter(|_| resolved.experiment.path.as_ref().is_none_or(|path| path.exists()));
     comment.extend(found_by.map(|found_by| format!("\n{}", found_by.line(resolved, program, folder))));
     let written = |stem: &str, file: &Path| {
         let head = format!("{comment}\n{SAVED_BY}{VERSION}\nrumormill run {}", shell_word(&file.to_string_lossy()));

@@ -91,7 +91,7 @@ impl Workbench {
         }
         let task = Task { order, failure, case, goal, folder };
         match FoundBy::of(&task.failure) {
-            Some(found_by) if today::exists(&found_by) => self.verify_today(&task, &found_by),
+            Some(found_by) if today::exists(&found_by, &self.gallery) => self.verify_today(&task, &found_by),
             Some(FoundBy { experiment, .. }) => {
                 let doubt = format!("{experiment} is gone, so only its saved copy was judged; search again");
                 self.verify_as_saved(&task, Some(doubt))
@@ -111,14 +111,15 @@ impl Workbench {
         let search = Search::around(subject, case.as_ref(), &settings).threads(order.threads);
         let verification = search.verify(case.as_ref(), Some(&settings), goal);
         let mut verification = verification.map_err(|why| Problem::new(why).in_file(&order.experiment))?;
-        let text_of_doubt = doubt.clone();
-        doubt.into_iter().for_each(|doubt| verification.withdraw(doubt));
+        if let Some(doubt) = &doubt {
+            verification.withdraw(doubt.clone());
+        }
         let mut verified = Verified::of(verification, |found| {
             let ends = &ending_of(&found.report);
             let run = Run { json: &found.json, ends, explanation: &found.explanation, is_unshrunk: false };
             folder.map(|folder| save(&resolved, protocol.program(), &run, None, folder)).transpose()
         })?;
-        if let Some(doubt) = text_of_doubt.filter(|_| verified.verification.doubt.is_none()) {
+        if let Some(doubt) = doubt.filter(|_| verified.verification.doubt.is_none()) {
             verified.text += &format!(", but {doubt}");
         }
         Ok(verified)

@@ -290,6 +290,6 @@ impl fmt::Display for Verification {
         if self.other_findings.is_empty() {
             return Ok(());
         }
-        write!(f, "; the search has also found {}", self.other_findings.join(", "))
+        write!(f, ".\nThat search has found other bugs, which `explore` shows: {}", self.other_findings.join(", "))
     }
 }

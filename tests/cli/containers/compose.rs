@@ -83,7 +83,7 @@ fn without_a_template_faults_wait_for_setup_complete_only_if_it_comes() {
 fn shards_are_merged_only_if_their_mounted_folders_are_equal() {
     let project = Project::with_shell(&[]);
     project.write("compose.yaml", "services:\n  a: {image: 'sh:1', command: /app/a, volumes: ['./app:/app']}");
-    project.script("app/a", "always begins true; sleep 99");
+    project.script("app/a", "always begins true; sleep 9999");
     let search = |shard: u32| project.run(&format!("{EXPLORE} --duration 1s --shard {shard}/2")).expect(0);
     search(1);
     for (change, difference) in [("touch app/b", "app differs"), ("rm app/b; echo >>app/a", "app/a differs")] {

@@ -192,7 +192,7 @@ fn a_credential_in_a_mounted_file_of_settings_is_masked_and_not_packed() {
     let script = "for it in /conf/*; do read line <$$it; echo $$line; done; exit 7";
     let service = format!("{{image: 'sh:1', volumes: ['./conf:/conf'], command: [sh, -c, 'sleep 1; {script}']}}");
     project.write("compose.yaml", &format!("services: {{app: {service}}}"));
-    project.write("conf/users.xml", "<user><password>hush-xml</password></user>\n");
+    project.write("conf/users.xml", "<user><name>visible</name><password>hush-xml</password></user>\n");
     project.write("conf/init.sql", "CREATE USER app WITH PASSWORD 'hush-sql';\n");
     project.run("explore compose.yaml --seeds 1..1").expect(1).expect_stdout(&["<password>***</password>"]);
     assert_clean(&project, "failures");

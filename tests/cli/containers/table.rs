@@ -63,7 +63,7 @@ fn a_pass_ends_with_its_basis_and_one_seed_has_no_table() {
     };
     let out = explore("--seeds 1..2 --report r.html").expect(0).expect_stderr(&["random faults follow"]).out;
     assert!(out.contains("\nNo failure in 18 runs") && !out.contains("handler calls"), "{out}");
-    assert!(out.ends_with("add --crashes.\n"), "{out}");
+    assert!(out.contains("add --crashes.\nA rarer bug needs"), "{out}");
     let page = project.read("r.html");
     assert!(page.contains("No data was checked") && page.contains("<summary>freeze db for 2s"));
 

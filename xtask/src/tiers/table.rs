@@ -116,7 +116,7 @@ pub const FULL: &[&str] = &[
     "rumormill::cli real_servers::zookeeper_",
     // Long searches, of which a shorter one is in another tier.
     "rumormill::cli edits::of_a_protocol_that_saves_late",
-    "rumormill::cli edits::of_a_server_with_a_stale_lock",
+    "rumormill::cli edits::of_a_server_",
     "gossip-tokio::simulation the_register_is_linearizable",
     "python test_mutants.py::test_real_mutants",
     "python test_server_bugs.py::test_a_bug_is_found_only_with_its_tactics",

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use super::{Analysis, BadInput, Checker, Datum, Entry, Model, Outcome};
 pub use consistency::Consistency;
-use cycles::{EDGES_MAX, Graph};
+use cycles::{EDGES_MAX, Graph, REALTIME};
 use version_order::{Found, Version};
 
 const CYCLIC_VERSIONS: &str = "cyclic-versions";
@@ -83,6 +83,14 @@ pub(super) fn check(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Ana
         // Otherwise any topological order of the graph is a valid order of the versions.
         let is_open = model.forbids_anti_dependencies() && has_readers || model.is_snapshot() && !unordered.is_empty();
         if !is_open || graph.is_incomplete || !analysis.anomalies.is_empty() {
+            continue;
+        }
+        // Most databases keep real-time order even where they need not, and it leaves far fewer choices.
+        let mut strong = model;
+        strong.orders |= REALTIME;
+        if strong.orders != model.orders
+            && matches!(version_order::search(&graph, entries, &unordered, strong), Found::Order)
+        {
             continue;
         }
         match version_order::search(&graph, entries, &unordered, model) {

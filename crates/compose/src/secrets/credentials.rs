@@ -53,7 +53,7 @@ const PATTERNS: [(&str, &str); 16] = [
     // After the user of any client. Numbers are a user's and a group's ids, or a port.
     (
         "password",
-        r#"(?:^|[ \x1f])(?:-u|--user(?:name)?)[ =\x1f]["']?[\w.@\x01-]+(?::|[ \x1f]-p[ \x1f]["']?)([0-9]*[^\s"'0-9\x1f][^\s"'\x1f]*)"#,
+        r#"(?:^|[ \x1f])(?:-u|--user(?:name)?)[ =\x1f]["']?[\w.@\x01-]+(?::|[ \x1f]-p[ \x1f]["']?)([0-9]*[^\s"';0-9\x1f][^\s"';\x1f]*)"#,
     ),
     (
         "password",

@@ -189,6 +189,7 @@ fn random_calls_never_panic_and_the_end_of_their_process_frees_everything() {
         }
         host.kernel.run(&mut host.script, Input::Kill).unwrap();
         let Kernel { open, processes, timers, .. } = &host.kernel;
-        assert!(open.descriptions.is_empty() && processes.is_empty() && timers.is_empty(), "seed {seed}");
+        // The kernel itself keeps the standard input open.
+        assert_eq!([open.descriptions.len(), processes.len(), timers.len()], [1, 0, 0], "seed {seed}");
     }
 }

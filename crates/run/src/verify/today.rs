@@ -4,21 +4,20 @@
 use std::path::Path;
 
 use rumormill_experiment::{Experiment, Gallery, Problem, Problems, Program, Values};
-use rumormill_sim::search::{Case, Round};
+use rumormill_sim::search::Round;
 use serde_json::Value;
 
 use super::{Task, Verified};
-use crate::checks::RECOVERS;
 use crate::explore::{Prepared, is_exception};
 use crate::found_by::FoundBy;
 use crate::order::complete_plan;
 use crate::registry::{INHERITED, MUTANT};
 use crate::{Effort, Order, Resolved, Search, Workbench};
 
-pub(super) fn exists(found_by: &FoundBy) -> bool {
+pub(super) fn exists(found_by: &FoundBy, gallery: &Gallery) -> bool {
     let name = &found_by.experiment;
     let file = name.rsplit_once(".py:").map_or_else(|| name.clone(), |(stem, _)| format!("{stem}.py"));
-    !Gallery::is_file_name(name) || Path::new(&file).exists()
+    if Gallery::is_file_name(name) { Path::new(&file).exists() } else { gallery.find(name).is_ok() }
 }
 
 impl Workbench {
@@ -43,11 +42,16 @@ impl Workbench {
             (Err(_), Some(unset)) => return Ok(Verified::doubting(unset.clone())),
             (prepared, _) => prepared?,
         };
-        if let Some(lost) = then.as_ref().and_then(|then| lost_check(task, then, prepared.protocol.program()?)) {
-            return Ok(Verified::doubting(lost));
+        let lost = then.as_ref().and_then(|then| lost_check(then, prepared.protocol.program()?));
+        let lost = lost.or_else(|| disabled_check(&task.failure, &today, &found_by.values));
+        let mut values = found_by.run.clone();
+        let mut row = String::new();
+        if let Some(Value::String(fault)) = values.get_mut("fault").filter(|_| today.is_compose_file()) {
+            *fault = with_todays_names(fault, then.as_ref(), prepared.protocol.program());
+            row.clone_from(fault);
         }
-        keep_rows_around(&mut prepared, found_by.run.get("fault").and_then(Value::as_str).unwrap_or_default());
-        let saved = workbench.saved_run(task, order_of(task, found_by, &found_by.run, &today), today, &prepared);
+        keep_rows_around(&mut prepared, &row);
+        let saved = workbench.saved_run(task, order_of(task, found_by, &values, &today), today, &prepared);
         let settings = saved.as_ref().map(Resolved::settings);
         saved.into_iter().for_each(|saved| prepared.variants.add(saved));
 
@@ -55,7 +59,10 @@ impl Workbench {
         let search = prepared.search(&search, Effort::default())?;
         let verification = search.verify(task.case.as_ref(), settings.as_ref(), task.goal);
         let mut verification = verification.map_err(|why| Problem::new(why).in_file(&task.order.experiment))?;
-        unset.into_iter().for_each(|unset| verification.withdraw(unset));
+        verification.search_passed &= lost.is_none();
+        if let Some(doubt) = lost.or(unset) {
+            verification.withdraw(doubt);
+        }
         Ok(Verified::of(verification, |found| {
             task.folder.map(|folder| Ok(prepared.save(found, folder)?.0)).transpose()
         })?)
@@ -95,14 +102,21 @@ fn have_like_hosts(then: Option<&Program>, today: Option<&Program>) -> bool {
     then.iter().zip(&today).all(|(old, new)| old == new || !today.contains(old) && !then.contains(new))
 }
 
+/// Replaces the name of each service that is gone by that of the one in its place.
+fn with_todays_names(fault: &str, then: Option<&Program>, today: Option<&Program>) -> String {
+    let [then, today] = [then, today].map(|program| program.map(Program::host_names).unwrap_or_default());
+    let mut words = Vec::new();
+    for word in fault.split(' ') {
+        let place = then.iter().position(|old| old == word && !today.contains(old));
+        words.push(place.and_then(|place| today.get(place)).map_or(word, String::as_str));
+    }
+    words.join(" ")
+}
+
 /// Keeps those rows of the table that have no fault, or a fault of the services that this one has hit.
 fn keep_rows_around(prepared: &mut Prepared, fault: &str) {
     let mut hit = prepared.protocol.program().map(Program::host_names).unwrap_or_default();
     let hits = |fault: &str, service: &String| fault.split(' ').any(|word| word == service);
-    // If its services have been renamed, any row may be the one.
-    if fault != "none" && hit.iter().all(|service| !hits(fault, service)) && !fault.is_empty() {
-        return;
-    }
     hit.retain(|service| hits(fault, service));
     prepared.opening.rows.retain(|(round, other, _)| match round {
         Round::Calm => !fault.is_empty(),
@@ -129,12 +143,24 @@ fn hosts_of(program: &Program) -> &[Value] {
     program.arguments.get("hosts").and_then(Value::as_array).map_or(&[], Vec::as_slice)
 }
 
-/// Names a service that has lost its health check or its tests, if the failure may have been theirs.
-fn lost_check(task: &Task<'_>, then: &Program, today: &Program) -> Option<String> {
-    task.case.as_ref().and_then(Case::violated).filter(|name| *name == RECOVERS)?;
+/// Names an option of a Compose file that had a check on for the failure, and that the file now turns off.
+fn disabled_check(failure: &Experiment, today: &Experiment, given: &Values) -> Option<String> {
+    let default = |experiment: &Experiment, name: &str| experiment.parameter(name)?.default.as_bool();
+    let is_disabled = |name: &&str| {
+        default(failure, name) == Some(true) && default(today, name) == Some(false) && !given.contains_key(*name)
+    };
+    let name = ["health_checks", "test_load"].into_iter().find(is_disabled).filter(|_| today.is_compose_file())?;
+    Some(format!("{name} is now off; turn it on again"))
+}
+
+/// Names a service that is judged less strictly than it was for the failure.
+fn lost_check(then: &Program, today: &Program) -> Option<String> {
     for (place, old) in hosts_of(then).iter().enumerate().filter(|(_, host)| host["from_compose"] == true) {
         let namesake = hosts_of(today).iter().find(|new| new["name"] == old["name"]);
         let new = namesake.or(hosts_of(today).get(place)).unwrap_or(&Value::Null);
+        if old["may_die"] != true && new["may_die"] == true {
+            return Some(format!("{} may now die; remove may_die", old["name"].as_str()?));
+        }
         for (key, check) in [("ready", "health check"), ("test", "tests")] {
             if !old[key].is_null() && new[key].is_null() {
                 return Some(format!("{} has lost its {check}; restore that", old["name"].as_str()?));

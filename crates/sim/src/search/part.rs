@@ -112,11 +112,9 @@ impl Cause {
         self.name.clone()
     }
 
-    /// Whether it is the finding that a saved failure has under this name, of today's form or the former one. The mark
-    /// of the line does not count, since an attempt at a fix changes it.
+    /// Whether it is the finding that a saved failure has under this name, of today's form or the former one.
     pub(crate) fn is_named(&self, saved: &str) -> bool {
-        let [ours, theirs] = [&*self.name, saved].map(|name| name.rsplit_once('#').map(|(start, _)| start));
-        saved == self.name || saved == self.former_name() || self.place.is_in_code() && ours == theirs
+        saved == self.name || saved == self.former_name()
     }
 
     /// Returns the name that older reports and saved failures have for it. That has a line number, and no role.

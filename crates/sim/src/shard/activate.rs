@@ -42,7 +42,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let is_machine_boot = matches!(entry, Entry::Boot) && self.shared.situation.file_system.is_some();
         let powerless = if is_machine_boot { self.powerless() } else { 0 };
         let power_cut_second = if is_machine_boot { self.power_cut_second(index) } else { 0 };
-        let is_past_end = self.delayed_end.get() > time && self.would_be_over(time);
+        let is_past_end = self.delayed_end.get() > 0 && self.would_be_over(time);
         let cell = &mut self.cells[index];
         let activation = cell.meta.activations;
         cell.meta.activations = activation.wrapping_add(1);

@@ -96,19 +96,23 @@ fn judge(search: &Search<'_>, case: Option<&Case>, mut part: Part) -> Afresh {
         return Afresh::Doubt(format!("seed {seed} of a new search has no verdict: {text}"));
     }
     let violated = case.and_then(Case::violated);
-    let mut other_findings = Vec::new();
+    let (mut other_findings, mut failures) = (Vec::new(), 0);
     for cause in std::mem::take(&mut part.causes) {
         if violated == Some(&cause.cause) || !cause.is_of_a_run() {
             let name = cause.name();
-            return Afresh::Doubt(format!("a new search finds {name}, which may be the same bug; search again"));
+            return Afresh::Doubt(format!(
+                "a new search finds {name}, which may be the same bug or another; `explore` shows it"
+            ));
         }
         other_findings.push(cause.name());
+        failures += cause.count;
     }
     part.examples.clear();
     let findings = search.merge(vec![part]);
     let summary = &findings.summary;
-    if summary.seeds == 0 {
-        return Afresh::Doubt(format!("each seed of a new search ends in {}", other_findings.join(" or ")));
+    if summary.seeds == 0 || failures > summary.seeds + summary.branches {
+        let others = other_findings.join(" or ");
+        return Afresh::Doubt(format!("most runs of a new search end in {others}, which may hide it; fix that first"));
     }
     if let Some(name) = case.and_then(Case::property).filter(|name| !summary.properties.contains(name)) {
         return Afresh::Doubt(format!("no run of a new search gave {} anything to check", label(name)));
