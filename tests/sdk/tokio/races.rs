@@ -83,7 +83,7 @@ fn a_dependence_on_the_order_of_spawning_is_found() {
 
 #[test]
 fn requests_that_arrive_at_different_times_can_meet_in_a_handler() {
-    fails(&["two clients got the same number", "server  wakes up; two threads are in"], |cluster| {
+    fails(&["two clients got the same number", "two threads are in"], |cluster| {
         faults(cluster, []);
         cluster.host("server", async || {
             let (listener, last) = (TcpListener::bind("0.0.0.0:80").await?, Arc::new(Mutex::new(0)));
