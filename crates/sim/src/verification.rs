@@ -1,6 +1,6 @@
 //! Decides whether a saved failure is fixed. One pass proves little, since any change of the code shifts the timing.
 //! So its neighbours run too, until so many have passed that the old rate would have shown. And since a change can move
-//! the bug beyond the reach of all neighbours, a [new search](afresh) must pass as well.
+//! the bug beyond the reach of all neighbours, a new search must pass as well.
 
 mod afresh;
 mod confidence;
