@@ -16,17 +16,14 @@ fn assert_includes<'a>(found: impl Iterator<Item = &'a str>, expected: &str) {
 
 #[test]
 fn a_new_registry_has_the_built_in_protocols() {
-    assert_includes(rumormill_lab::Registry::new().names(), PROTOCOLS);
-    assert_includes(rumormill_registry::Registry::new().names(), PROTOCOLS);
-    assert_eq!(rumormill_registry::Registry::empty().names().count(), 0);
+    assert_includes(rumormill::run::Registry::new().names(), PROTOCOLS);
+    assert_eq!(rumormill::run::Registry::empty().names().count(), 0);
 }
 
 #[test]
 fn a_new_gallery_has_the_built_in_experiments() {
-    for gallery in [rumormill::experiment::Gallery::new(), rumormill_lab::experiment::Gallery::new()] {
-        let entries = gallery.entries();
-        let readable = entries.iter().filter(|entry| entry.experiment.is_ok());
-        assert_includes(readable.map(|entry| entry.name.as_str()), EXPERIMENTS);
-    }
+    let entries = rumormill::experiment::Gallery::new().entries();
+    let readable = entries.iter().filter(|entry| entry.experiment.is_ok());
+    assert_includes(readable.map(|entry| entry.name.as_str()), EXPERIMENTS);
     assert!(rumormill::experiment::Gallery::empty().entries().is_empty());
 }

@@ -3,7 +3,6 @@
 //!
 //! The files in `fixtures/` describe those releases. A failure here means that a change breaks users: fix the change.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
-#![allow(deprecated, reason = "the tests use the release's names")]
 
 #[path = "../support/mod.rs"]
 mod support;
@@ -27,4 +26,3 @@ mod services;
 mod snapshots;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod supervised;
-mod template;

@@ -72,7 +72,7 @@ fn old_store_directory_and_session_token_still_work() {
     // The token covers every write, so this read blocks until a replica has executed them all.
     let mut stream = TcpStream::connect(&store.http).unwrap();
     let token = fixture::text("session-token.txt");
-    write!(stream, "GET /v1/keys/late?patience_ms=60000 HTTP/1.0\r\nRumormill-Session: {token}\r\n\r\n").unwrap();
+    write!(stream, "GET /v1/keys/late?timeout_ms=60000 HTTP/1.0\r\nRumormill-Session: {token}\r\n\r\n").unwrap();
     let mut response = String::new();
     stream.read_to_string(&mut response).unwrap();
     assert!(response.starts_with("HTTP/1.0 200") && response.contains("in the journal"), "{response}");

@@ -118,8 +118,6 @@ fn invalid_request_error_names_offending_field() {
         ("GET", "/v1/keys?cursor=-1", "", "cursor"),
         ("GET", "/v1/keys/a?timeout_ms=long", "", "timeout_ms"),
         ("GET", "/v1/keys/a?timeout_ms=99999999", "", "timeout_ms"),
-        ("GET", "/v1/keys/a?patience_ms=long", "", "patience_ms"),
-        ("GET", "/v1/keys/a?patience_ms=99999999", "", "patience_ms"),
         ("GET", "/v1/keys/a?order=any", "", "order"),
         ("GET", "/v1/keys/%ff", "", "address"),
         ("GET", "/v1/titles?most=all", "", "most"),

@@ -113,12 +113,10 @@ fn every_kind_of_forbidden_dependency_is_detected() {
         ("crates/supervisor", "crates/programs"),
         ("crates/unlisted", "crates/core"),
         ("crates/lab-server", "systems/store/protocol"),
-        ("crates/cli", "compat/protocols"),
         ("systems/raft/protocol", "crates/net"),
         ("systems/dht/protocol", "systems/store/protocol"),
         ("systems/dht/service", "systems/store/service"),
         ("systems/dht/service", "crates/rumormill"),
-        ("systems/dht/service", "compat/lab"),
     ] {
         assert!(!is_allowed(from, to), "{from} -> {to}");
     }

@@ -93,12 +93,12 @@ fn one_file_writes_and_reads_the_prefix_of_a_refusal() {
 fn a_folder_has_the_name_of_its_package() {
     let mut checked = 0;
     for (folder, package) in packages().into_iter().filter(|(_, package)| package["publish"].is_null()) {
-        if let Some(name) = folder.strip_prefix("crates/").or(folder.strip_prefix("compat/")) {
+        if let Some(name) = folder.strip_prefix("crates/") {
             assert_eq!(package["name"].as_str().unwrap().trim_start_matches("rumormill-"), name);
             checked += 1;
         }
     }
-    assert!(checked > 20, "{checked}");
+    assert!(checked >= 20, "{checked}");
 }
 
 #[test]

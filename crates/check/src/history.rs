@@ -59,10 +59,6 @@ pub struct SessionHistory {
     pub quiet: Option<Instant>,
 }
 
-/// The former name of [`SessionHistory`].
-#[deprecated(note = "renamed to `SessionHistory`")]
-pub type History = SessionHistory;
-
 /// Information about one replica.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -37,8 +37,6 @@ pub use read::{BYTES_MAX, fuzz};
 pub use syntax::DEPTH_MAX;
 pub use timeline::timeline;
 pub use txn::Consistency;
-#[allow(deprecated)]
-pub use workload::Workload;
 
 /// The maximum number of witness operations listed in an explanation.
 const LISTED_MAX: usize = 20;
@@ -76,10 +74,6 @@ pub enum Model {
 }
 
 impl Model {
-    /// The first nine entries of [`Model::NAMED`], which lists every model.
-    #[deprecated(note = "use `Model::NAMED`, which has every model")]
-    pub const ALL: [(&str, Self); 9] = *Self::NAMED.first_chunk().expect("there are more than nine models");
-
     /// Every model with its name.
     pub const NAMED: &[(&str, Self)] = &[
         ("cas-register", Self::CasRegister),

@@ -26,7 +26,3 @@ pub use no_creation::{DeliveredWasSent, PENDING_MAX, SENT_MAX};
 pub use targets_met::DoneMeansTargetsMet;
 #[doc(hidden)]
 pub use wording::plain_words;
-
-/// The former name of [`TraceChecker`].
-#[deprecated(note = "renamed to `TraceChecker`")]
-pub type Judge = TraceChecker;

@@ -38,8 +38,6 @@ pub mod property;
 mod protocol;
 pub mod rng;
 pub mod roles;
-#[deprecated(note = "renamed to `membership`")]
-pub mod roll;
 #[doc(hidden)]
 pub mod secrets;
 pub mod testing;

@@ -372,9 +372,6 @@ pub trait CheckResult {
     fn verdict(self) -> Result<(), String>;
 }
 
-#[doc(hidden)] // The former name. A trait cannot have a deprecated alias.
-pub use CheckResult as Verdict;
-
 impl CheckResult for bool {
     fn verdict(self) -> Result<(), String> {
         if self { Ok(()) } else { Err(String::new()) }

@@ -8,7 +8,6 @@
 
 mod combinations;
 mod compose;
-mod deprecated;
 mod describe;
 mod expression;
 mod fault;
@@ -35,7 +34,6 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-pub use deprecated::*;
 pub use expression::{Expression, fuzz_expression};
 pub use fault::{read_fault, read_faults};
 pub use gallery::{Embedded, Entry, Experiments, Gallery, PLANETLAB, read_text};

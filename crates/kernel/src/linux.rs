@@ -206,19 +206,8 @@ impl Kernel {
         self.files.keep_checkpoint(fingerprint)
     }
 
-    /// Makes the result of a set-up durable, and copies it into the journal.
-    #[deprecated(note = "use `keep_setup`, whose result later lives need not decode")]
-    pub fn end_setup(&mut self) {
-        self.safeguards.is_in_setup = false;
-        self.sync();
-        self.files.write_checkpoint();
-    }
-
     fn is_report_file(&self, node: Node) -> bool {
         let path = REPORT_FILE.as_bytes();
         path.ends_with(self.files.inode(node).name()) && self.files.path_of(node) == path
     }
 }
-
-/// Deprecated: the former name of [`MachineSpec`].
-pub type Machine = MachineSpec;

@@ -250,13 +250,6 @@ impl Invitation {
         &self.chain
     }
 
-    /// The former name of [`Invitation::chain`].
-    #[deprecated(note = "renamed to `chain`")]
-    #[must_use]
-    pub const fn pass(&self) -> &CapabilityChain {
-        self.chain()
-    }
-
     /// Returns the invitation's own key.
     #[must_use]
     pub fn key(&self) -> PeerKey {

@@ -122,13 +122,6 @@ impl Hello {
     }
 }
 
-/// The former name of [`encode_chain`].
-#[deprecated(note = "renamed to `encode_chain`")]
-#[must_use]
-pub fn encode_pass(chain: &[u8]) -> Vec<u8> {
-    encode_chain(chain)
-}
-
 /// Returns the frame for an encoded capability chain, with its length prefix.
 #[must_use]
 pub fn encode_chain(chain: &[u8]) -> Vec<u8> {

@@ -44,8 +44,6 @@ mod link;
 mod loopback;
 pub mod members;
 pub mod node;
-#[deprecated(note = "renamed to `capability`")]
-pub mod pass;
 mod peer;
 mod process;
 mod queue;
@@ -74,15 +72,3 @@ pub use process::{PeerError, peer_main, peer_main_with};
 pub use record::{PeerRecord, RecordError};
 pub use supervisor::{LaunchConfig, Messages, NetReport, Remote, StartError, Supervisor, TargetReport};
 pub use usage::{Usage, usage};
-
-/// The former name of [`CapabilityChain`].
-#[deprecated(note = "renamed to `CapabilityChain`")]
-pub type Pass = CapabilityChain;
-
-/// The former name of [`AdmissionPolicy`].
-#[deprecated(note = "renamed to `AdmissionPolicy`")]
-pub type Gate = AdmissionPolicy;
-
-/// The former name of [`LaunchConfig`].
-#[deprecated(note = "renamed to `LaunchConfig`")]
-pub type Launchpad = LaunchConfig;

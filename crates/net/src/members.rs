@@ -117,13 +117,6 @@ impl Trust {
         if let Self::Invited(policy) = self { Some(policy) } else { None }
     }
 
-    /// The former name of [`Trust::admission_policy`].
-    #[deprecated(note = "renamed to `admission_policy`")]
-    #[must_use]
-    pub const fn gate(&self) -> Option<&AdmissionPolicy> {
-        self.admission_policy()
-    }
-
     /// Whether `key` may complete the TLS handshake.
     #[must_use]
     pub fn allows(&self, key: &PeerKey) -> bool {

@@ -12,13 +12,15 @@ mod emitter;
 pub mod inquiry;
 pub mod lock_step;
 pub mod maelstrom;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod packet;
 mod process;
 pub mod python;
 pub mod reporter;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub mod supervised;
 
 pub use inquiry::host_state;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub use packet::decode_packet;
 pub use process::Invocation;
 pub use rumormill_kernel::net::{Packet, address_of};
 pub use rumormill_kernel::state::{FileState, HostState, ProcessState, SocketState};

@@ -271,6 +271,3 @@ impl Drop for Object {
         lock(&self.child).release(self.handle);
     }
 }
-
-/// Deprecated: the former name of [`ChildPool`].
-pub type Host = ChildPool;

@@ -26,6 +26,8 @@ pub mod examples;
 pub mod prelude;
 #[doc = include_str!("../docs/properties.md")]
 pub mod properties {}
+#[cfg(feature = "systems")]
+pub mod protocols;
 
 pub use {rumormill_check as check, rumormill_core as core, rumormill_sim as sim};
 
@@ -43,16 +45,14 @@ pub use {
 };
 
 #[cfg(feature = "systems")]
-pub use {
-    rumormill_community_service as community, rumormill_protocols as protocols,
-    rumormill_store_service::{fuzz_answer, movies},
-};
+pub use rumormill_community_service as community;
 
 // Force the linker to include the other built-in systems, which register themselves.
 #[cfg(feature = "systems")]
 use {
     rumormill_charts_service as _, rumormill_dht_service as _, rumormill_flood_service as _,
     rumormill_membership_service as _, rumormill_overlay_service as _, rumormill_raft_service as _,
+    rumormill_store_service as _,
 };
 #[cfg(feature = "workbench")]
 use {

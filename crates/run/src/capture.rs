@@ -19,7 +19,7 @@ use rumormill_core::Instant;
 use rumormill_core::trace::{Event, Kind, LABEL};
 use rumormill_experiment::Problem;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-use rumormill_programs::supervised::decode_packet;
+use rumormill_programs::decode_packet;
 use rumormill_programs::{Packet, address_of};
 use rumormill_trace::RunFile;
 

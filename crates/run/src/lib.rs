@@ -13,7 +13,6 @@ mod capture;
 mod causal_order;
 pub mod checks;
 pub mod cluster;
-mod deprecated;
 mod exhaust;
 mod explore;
 mod found_by;
@@ -54,7 +53,6 @@ use rumormill_trace::{RunFile, State};
 
 pub use branch::{Branched, Change};
 pub use capture::Capture;
-pub use deprecated::*;
 pub use exhaust::Exhausted;
 pub use explore::{Effort, Failure, Found, Nondeterminism, Search, Size, Step, TRIES_MAX};
 #[doc(hidden)]

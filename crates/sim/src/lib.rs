@@ -63,8 +63,6 @@ pub use delta_debugging::{Shrunk, lighter_plans, shrink};
 pub use digest::{Digest, DigestError};
 pub use engine::save::{LoadError, SaveError};
 pub use event::Simulate;
-#[doc(hidden)] // The former name. Variants cannot be imported through a type alias.
-pub use explore::SeedResult as Verdict;
 pub use explore::{Exploration, Explored, SeedResult, explore};
 pub use inspection::{Clock, DiskEntry, DiskView, Found, Inspection, Listed, PeerStatus, Pending, What};
 pub use limits::EXACT_PEERS;

@@ -17,7 +17,6 @@
 mod batch;
 mod compare;
 mod completion;
-mod deprecated;
 mod disk;
 mod events;
 mod explanation_file;
@@ -44,7 +43,6 @@ mod segment;
 mod summary;
 
 pub use compare::{Aligned, Comparison, Difference, compare};
-pub use deprecated::*;
 pub use events::{EventPosition, Events};
 pub use export::{Exported, Format, UnknownFormat, export};
 pub use fuzz::{fuzz_pattern, fuzz_read};
@@ -66,6 +64,3 @@ pub use run::{Damage, OpenError, Run};
 pub use run_file::{Build, Messages, Mode, Parent, Platform, RunFile, State, Target, Violation};
 pub use segment::ReadError;
 pub use summary::{Activity, FaultLine, MessageCount, Slow, Summary, TargetCount};
-
-/// Deprecated: the former name of [`Platform`].
-pub type Machine = Platform;

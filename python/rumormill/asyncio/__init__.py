@@ -5,9 +5,7 @@ Subclass `Host`, and name the file in an experiment: `protocol = python("mine.py
 
 from __future__ import annotations
 
-import importlib
 from collections.abc import Mapping, Sequence
-from types import ModuleType
 from typing import Any, ClassVar
 
 from rumormill import Context, Protocol, eventually_each
@@ -59,10 +57,6 @@ class Host(Protocol):
     def cx(self) -> Context:
         """The context for notes, roles, points and fault points. Do not keep it across an `await`."""
         return PLACES[id(self)].cx
-
-    def import_module(self, name: str) -> ModuleType:
-        """Deprecated: a plain `import` gives each host its own global variables."""
-        return importlib.import_module(name)
 
     @eventually_each
     def no_task_has_failed(self) -> bool:

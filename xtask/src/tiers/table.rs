@@ -71,7 +71,6 @@ pub const CI: &[&str] = &[
     "rumormill-fs",
     "rumormill-images",
     "rumormill-kernel",
-    "rumormill-lab",
     "rumormill-lab-server",
     "rumormill-net",
     "rumormill-programs",

@@ -110,13 +110,6 @@ impl Promise {
         }
     }
 
-    /// The former name of [`Promise::check`].
-    #[deprecated(note = "renamed to `check`")]
-    #[must_use]
-    pub fn judge(self, history: &SessionHistory) -> Verdict {
-        self.check(history)
-    }
-
     /// Checks whether the history satisfies this guarantee.
     #[must_use]
     pub fn check(self, history: &SessionHistory) -> Verdict {

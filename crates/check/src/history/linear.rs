@@ -13,7 +13,6 @@
 //! The general problem is NP-complete, so the search may exceed its memory limit ([`REMEMBERED_MAX`]). The verdict is
 //! then undecided.
 
-mod deprecated;
 mod keys;
 mod memo;
 mod model;
@@ -25,8 +24,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_core::Instant;
 
-#[allow(deprecated)]
-pub use self::deprecated::{Counter, CounterOperation, Register, RegisterOperation};
 pub use self::keys::{Cell, Keys};
 pub use self::model::Model;
 pub use self::search::REMEMBERED_MAX;

@@ -1,7 +1,5 @@
 //! Simulation workloads for Jepsen's models.
 
-#![allow(deprecated, reason = "implements the deprecated `Workload`")]
-
 use std::borrow::Cow;
 
 use rumormill_core::facts::{ClientCall, Complaint};
@@ -147,33 +145,6 @@ impl Checker {
             pauses: Vec::new(),
             is_decided: false,
         })
-    }
-}
-
-/// A [`Checker`] for a simulation.
-#[deprecated(note = "parse a `Checker`, and use `Model::draw` and `Checker::property`")]
-#[derive(Clone, Debug)]
-pub struct Workload(Checker);
-
-impl std::str::FromStr for Workload {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        text.parse().map(Self)
-    }
-}
-
-impl Workload {
-    /// See [`Model::draw`].
-    #[must_use]
-    pub fn draw(&self, rng: &mut Rng, id: u64) -> String {
-        self.0.draw(rng, id)
-    }
-
-    /// See [`Checker::property`].
-    #[must_use]
-    pub fn property<P: Protocol>(&self) -> Property<P> {
-        self.0.property()
     }
 }
 

@@ -94,7 +94,3 @@ pub fn compare(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Compared {
     compared.difference = compared.differences.iter().flatten().next().cloned();
     compared
 }
-
-/// The former name of [`SettingDiff`].
-#[deprecated(note = "renamed to `SettingDiff`")]
-pub type Asked = SettingDiff;

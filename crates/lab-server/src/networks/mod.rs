@@ -3,7 +3,6 @@
 //! The lab has no built-in network types. Its caller supplies a [`Networks`] implementation, which turns an address and
 //! a key into a network to listen to.
 
-mod deprecated;
 mod live_run;
 
 use std::fmt;
@@ -14,7 +13,6 @@ use serde::{Deserialize, Deserializer};
 
 use rumormill_experiment::Problems;
 
-pub use deprecated::*;
 pub(crate) use live_run::join;
 pub use live_run::{JoinError, NetworkSink};
 

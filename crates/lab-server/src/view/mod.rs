@@ -15,7 +15,6 @@
 mod apply;
 mod chunks;
 mod cursor;
-mod deprecated;
 mod dirty_set;
 mod dissemination;
 mod event_counts;
@@ -61,7 +60,6 @@ use relations::Relations;
 use timeline::Timeline;
 use totals::Totals;
 
-pub use deprecated::*;
 pub use frame::FRAME_BYTES_MAX;
 pub use run::{RunLine, State};
 pub use shared_view::{SharedView, Watcher};

@@ -306,10 +306,6 @@ fn shorten(text: &str) -> String {
     }
 }
 
-/// The former name of [`TimelineSnapshot`].
-#[deprecated(note = "renamed to `TimelineSnapshot`")]
-pub type Course = TimelineSnapshot;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -53,10 +53,6 @@ const MAX_BATCHES: usize = 4_096;
 /// Maximum number of external commands queued for the coordinator.
 const MAX_CONTROL_REQUESTS: usize = 64;
 
-/// The former name of [`LaunchConfig`].
-#[deprecated(note = "renamed to `LaunchConfig`")]
-pub type Launchpad = LaunchConfig;
-
 /// The configuration of a run of real processes.
 #[derive(Clone, Debug)]
 pub struct LaunchConfig {

@@ -321,14 +321,7 @@ pub trait Runnable: Send + Sync {
     }
 
     /// Creates a checker for the trace properties among `names`.
-    fn trace_checker(&self, names: &[String]) -> TraceChecker {
-        #[expect(deprecated, reason = "existing implementations provide only the former name")]
-        self.judge(names)
-    }
-
-    /// The former name of [`Runnable::trace_checker`]. Implementations still provide this method.
-    #[deprecated(note = "renamed to `trace_checker`")]
-    fn judge(&self, names: &[String]) -> TraceChecker;
+    fn trace_checker(&self, names: &[String]) -> TraceChecker;
 
     /// Runs the assigned peers in this process until they stop.
     ///
@@ -505,7 +498,7 @@ impl<P: Simulate> Runnable for Entry<P> {
         Some((self.with_snapshots)(Subject::new::<P>(chosen(names))).sampling(&RUNTIME_PROPERTIES))
     }
 
-    fn judge(&self, names: &[String]) -> TraceChecker {
+    fn trace_checker(&self, names: &[String]) -> TraceChecker {
         TraceChecker::new(&chosen::<P>(names))
     }
 

@@ -271,7 +271,7 @@ impl Runnable for External {
         Some(self.host.as_ref()?.test_line(&file.to_string_lossy()))
     }
 
-    fn judge(&self, names: &[String]) -> TraceChecker {
+    fn trace_checker(&self, names: &[String]) -> TraceChecker {
         TraceChecker::new(&checks::chosen(self.all(), names))
     }
 

@@ -408,7 +408,7 @@ impl Runnable for Entry {
         Some(format!("rumormill verify {}", shell_word(&format!("{}.star", file.display()))))
     }
 
-    fn judge(&self, names: &[String]) -> TraceChecker {
+    fn trace_checker(&self, names: &[String]) -> TraceChecker {
         TraceChecker::new(&self.chosen(names))
     }
 

@@ -8,7 +8,6 @@ mod chart;
 mod cone;
 mod density;
 mod find;
-mod labels;
 mod link;
 mod messages;
 mod pattern;

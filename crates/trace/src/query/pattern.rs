@@ -110,17 +110,14 @@ impl Pattern {
 }
 
 impl Part {
-    /// Whether the event matches. The names in `renamed` also match, as does the label of a violated property.
-    pub(super) fn matches(&self, event: &EventRef<'_>, renamed: &[&str]) -> bool {
+    /// Whether the event matches. The label of a violated property also matches.
+    pub(super) fn matches(&self, event: &EventRef<'_>) -> bool {
         let is = |peer: u64, wanted: u32| peer == u64::from(wanted);
         let is_label = |name: &str| event.kind == Kind::Violated && label(event.name) == name;
         self.kind.is_none_or(|kind| event.kind == kind)
             && self.peer.is_none_or(|peer| is(event.peer.0, peer))
             && self.other.is_none_or(|peer| event.other.is_some_and(|other| is(other.0, peer)))
-            && self
-                .name
-                .as_deref()
-                .is_none_or(|name| event.name == name || renamed.contains(&event.name) || is_label(name))
+            && self.name.as_deref().is_none_or(|name| event.name == name || is_label(name))
             && self.texts.iter().all(|text| has(event, text))
     }
 }

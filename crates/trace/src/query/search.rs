@@ -8,7 +8,7 @@ use rumormill_core::time::nanos;
 use rumormill_core::trace::{Event, EventId};
 
 use super::pattern::{Follow, Part, Pattern};
-use super::{count, each, labels};
+use super::{count, each};
 use crate::batch::EventRef;
 use crate::segment::Projection;
 use crate::{Run, State};
@@ -121,9 +121,6 @@ type Hit = ((EventId, Instant), Option<(EventId, Instant)>);
 struct Search<'a> {
     first: &'a Part,
     follow: Option<&'a Follow>,
-    /// The current names for the label in `first`, if it was renamed. `follow_renamed` holds those for `follow`.
-    first_renamed: Vec<&'static str>,
-    follow_renamed: Vec<&'static str>,
     cause: Option<EventId>,
     /// The pagination cursor from the previous page of results. Cleared once the scan has passed that event.
     cursor: Option<EventId>,
@@ -156,8 +153,6 @@ impl<'a> Search<'a> {
         Self {
             first,
             follow: second.as_ref(),
-            first_renamed: labels::renamed(first),
-            follow_renamed: second.as_ref().map(|follow| labels::renamed(&follow.part)).unwrap_or_default(),
             cause: query.cause,
             cursor: None,
             found: Vec::new(),
@@ -172,7 +167,7 @@ impl<'a> Search<'a> {
         self.last = Some(event.id);
         self.expire(event.time);
         self.follow(event);
-        let is_first = self.first.matches(event, &self.first_renamed)
+        let is_first = self.first.matches(event)
             && self.cause.is_none_or(|cause| event.cause == Some(cause))
             && self.cursor.is_none();
         if self.cursor == Some(event.id) {
@@ -196,7 +191,7 @@ impl<'a> Search<'a> {
 
     /// If `event` matches the second part of the pattern, resolves the pending matches that it follows.
     fn follow(&mut self, event: &EventRef<'_>) {
-        let Some(follow) = self.follow.filter(|follow| follow.part.matches(event, &self.follow_renamed)) else {
+        let Some(follow) = self.follow.filter(|follow| follow.part.matches(event)) else {
             return;
         };
         let Some(open) = self.open.get_mut(&key(follow, event)) else { return };

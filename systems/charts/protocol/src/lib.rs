@@ -40,7 +40,6 @@
 mod bus;
 mod chart;
 mod context;
-mod deprecated;
 mod drawing;
 mod event;
 pub mod export;
@@ -59,7 +58,6 @@ mod validation;
 pub use bus::{Bus, BusError};
 pub use chart::{Builder, Chart};
 pub use context::{Cx, Full, QUEUE_MAX};
-pub use deprecated::*;
 pub use event::Event;
 pub use handler::{Answer, To};
 pub use machine::Machine;

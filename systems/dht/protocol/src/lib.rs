@@ -4,13 +4,11 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod content;
-mod deprecated;
 pub mod dht;
 pub mod ring;
 pub mod storage_node;
 pub mod sync;
 
-pub use deprecated::root::*;
 pub use dht::Dht;
 pub use storage_node::StorageNode;
 

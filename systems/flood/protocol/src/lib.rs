@@ -7,7 +7,6 @@
 
 mod anti_entropy;
 mod config;
-mod deprecated;
 mod id_set;
 mod message;
 mod properties;
@@ -23,7 +22,6 @@ use smallvec::SmallVec;
 
 pub use anti_entropy::{DigestBucket, Summary};
 pub use config::Config;
-pub use deprecated::*;
 pub use id_set::Held;
 pub use message::{Item, ItemId, Message};
 

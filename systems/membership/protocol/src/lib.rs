@@ -17,7 +17,6 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod config;
-mod deprecated;
 mod dissemination;
 mod heartbeat;
 mod join;
@@ -38,7 +37,6 @@ use rumormill_core::{Context, Instant, PeerId, Protocol};
 use serde::{Deserialize, Serialize};
 
 pub use config::{Config, ConfigError, Detector, Lifeguard};
-pub use deprecated::*;
 pub use member_state::{MemberState, Status};
 pub use message::{Body, MembershipUpdate, Message, PAGE_MAX, PIGGYBACK_MAX};
 pub use phi::PhiConfig;

@@ -34,7 +34,6 @@
 
 mod append_entries;
 mod config;
-mod deprecated;
 pub mod election;
 mod install_snapshot;
 mod leader_state;
@@ -57,8 +56,6 @@ use rumormill_core::{Context, Duration, Instant, PeerId, Protocol};
 use serde::Serialize;
 
 pub use config::{Config, InjectedBug};
-#[allow(deprecated)]
-pub use deprecated::{CONFIRMS_MAX, Flaw, Journal, Mark, journal};
 use leader_state::LeaderState;
 use log::Log;
 pub use message::{Body, Command, Entry, MEMBERS_MAX, Member, Message, Payload, SnapshotMetadata};

@@ -20,7 +20,6 @@ pub mod apps;
 mod call;
 mod client_history;
 mod config;
-mod deprecated;
 mod encoded_record;
 mod execution_history;
 mod front;
@@ -45,10 +44,6 @@ pub use admin::{AdminCommand, Role, Status};
 pub use application::{Application, Changed, Op, OpOf, Operation, PartError, Workload};
 pub use call::{Ack, CallId, Order, SessionId};
 pub use config::{Config, InjectedBug, Load};
-#[allow(deprecated)]
-pub use deprecated::{
-    Ask, Decree, Ended, Errand, Exercise, Flaw, Minutes, Piece, Roam, Round, Seal, Stamp, Trail, council,
-};
 pub use encoded_record::Packed;
 pub use execution_history::{Executed, ExecutionHistory};
 pub use front::membership_changes::{Change, Verb};

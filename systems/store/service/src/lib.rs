@@ -7,7 +7,6 @@ mod admin;
 mod busy_poll;
 mod cluster;
 mod commands;
-mod deprecated;
 mod front;
 mod http;
 pub mod movies;
@@ -25,7 +24,6 @@ use rumormill_store_experiments as _;
 #[doc(hidden)]
 pub use cluster::fuzz as fuzz_cluster;
 pub use cluster::{CLUSTER_FILE, Cluster, ClusterError, DISK_FORMAT, MAX_BUSY_POLL_US, MAX_PLACES, Place, Settings};
-pub use deprecated::*;
 pub use front::FrontEnd;
 #[doc(hidden)]
 pub use http::fuzz as fuzz_http;

@@ -277,21 +277,3 @@ fn timed<O>(operations: Vec<O>) -> Vec<Timed<O>> {
     };
     (0..).zip(operations).map(timed).collect()
 }
-
-#[test]
-#[allow(deprecated, reason = "tests the deprecated models")]
-fn register_and_counter_models_reject_stale_or_wrong_reads() {
-    fn holds<M: Model>(model: &M, operations: Vec<M::Operation>) -> bool {
-        linearizability_of(model, &timed(operations)).holds()
-    }
-    use crate::history::linear::CounterOperation::{Add, Total};
-    use crate::history::linear::RegisterOperation::{Read, Write};
-    use crate::history::linear::{Counter, Register};
-    let value = || Some(Value::from("a"));
-    assert!(holds(&Register, vec![Read(None), Write(value()), Read(value()), Write(None), Read(None)]));
-    assert!(!holds(&Register, vec![Write(value()), Read(None)]));
-    assert!(holds(&Counter, vec![Total(0), Add(2), Add(-3), Total(-1)]));
-    assert!(!holds(&Counter, vec![Add(2), Total(1)]));
-    let counter_verdict = linearizability_of(&Counter, &timed(vec![Add(2), Total(1)]));
-    assert!(counter_verdict.witness().unwrap().text.contains("operation 1.1 read 1 in total"), "{counter_verdict}");
-}

@@ -128,19 +128,6 @@ fn a_number_in_a_search_matches_whole_peer_numbers_in_related_events() {
 }
 
 #[test]
-fn searching_for_a_renamed_event_matches_its_old_and_new_names() {
-    let sent = |count, name: &'static str| {
-        let mut event = Event::new(EventId::new(1, count), Instant::from_nanos(count), PeerId(1), Kind::Sent);
-        event.name = name.into();
-        event
-    };
-    let (_runs, run, _) = recorded(&[sent(1, "ask"), sent(2, "RequestVote"), sent(3, "Heartbeat")], 1);
-    let found = |search: &str| ids(&run.search(&SearchQuery::new(Pattern::parse(search).unwrap()))).len();
-    assert_eq!((found("sent ask"), found("sent RequestVote"), found("sent vote")), (2, 1, 0));
-    assert_eq!(found("sent RequestVote then sent beat"), 1);
-}
-
-#[test]
 fn violation_search_accepts_property_name_or_label() {
     let named = |count, kind| {
         let mut event = Event::new(EventId::new(1, count), Instant::from_nanos(count), PeerId(1), kind);

@@ -38,7 +38,6 @@ use rumormill_core::property::Property;
 use rumormill_core::{Context, Instant, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Seat, Stacks};
 use serde::Serialize;
 
-pub use crate::deprecated::dht::*;
 pub use attack::Attack;
 pub use config::{Config, InjectedBug, REPLICATION_FACTOR_MAX};
 pub use coordinator::CALLS_MAX;

@@ -37,7 +37,6 @@ use rumormill_core::property::Property;
 use rumormill_core::{Context, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Seat};
 use serde::Serialize;
 
-pub use crate::deprecated::ring::*;
 pub(crate) use config::share_from;
 pub use config::{Config, Overlay, Routing, VIRTUAL_NODES_MAX};
 pub use id::{BITS, Id, IdError};

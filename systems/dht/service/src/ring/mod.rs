@@ -59,14 +59,6 @@ pub use settings::Settings;
 pub use sharing::Shared;
 pub use uploads::Upload;
 
-/// The former name of [`InvitationRequest`].
-#[deprecated(note = "renamed to `InvitationRequest`")]
-pub type Wanted = InvitationRequest;
-
-/// The former name of [`Revocation`].
-#[deprecated(note = "renamed to `Revocation`")]
-pub type Unwanted = Revocation;
-
 /// Returns the identifier for a key: `text` itself if it is 64 hexadecimal digits, and otherwise its hash.
 #[must_use]
 pub fn key_of(text: &str) -> Id {

@@ -6,7 +6,6 @@
 //!
 //! **Bounds.** Streams per node: [`STREAMS_MAX`]; bytes in flight or unread per stream: [`WINDOW`].
 
-mod deprecated;
 mod frame;
 mod protocol;
 mod stream;
@@ -17,7 +16,6 @@ use std::time::Duration;
 use rumormill_core::{Context, Launch, ParameterError, Parameters, PeerId, Seat, Stacks};
 use serde::Serialize;
 
-pub use deprecated::*;
 pub use frame::{LinkUtility, NAME_MAX, StreamId, WiringReport};
 pub use protocol::{Indication, Request};
 pub use stream::WINDOW;

@@ -13,6 +13,3 @@ pub use config::{Config, LINE_BYTES, NUMBERS, PACKET_BYTES, PORT};
 pub use packet::{Cost, Link, Node, Packet, Reason, Stamp, fuzz_packet, overlay_lines};
 pub use registry::{Announced, Member, Reply, Tracker};
 pub use rumormill_core::membership::{Event, EventRecord, Gone, MemberState};
-#[doc(hidden)]
-#[allow(deprecated, reason = "the former names of EventRecord and MemberState")]
-pub use rumormill_core::roll::{Happened, Standing};

@@ -37,11 +37,3 @@ pub use node::{Known, Node};
 pub use settings::Settings;
 
 pub use rumormill_net::{Contact, ContactError};
-
-/// The former name of [`NodeInfo`].
-#[deprecated(note = "renamed to `NodeInfo`")]
-pub type Other = NodeInfo;
-
-/// The former name of [`Link`].
-#[deprecated(note = "renamed to `Link`")]
-pub type Links = Link;

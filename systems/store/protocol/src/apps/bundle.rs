@@ -19,13 +19,6 @@ pub struct Bundle {
     pub ratings: Ratings,
 }
 
-#[cfg(debug_assertions)]
-#[doc(hidden)]
-#[deprecated(note = "use `rumormill_core::dynamic::Config::new`")]
-pub fn instantiate(config: crate::Config) -> rumormill_core::dynamic::Config {
-    rumormill_core::dynamic::Config::new::<crate::Store<Bundle>>(config)
-}
-
 /// An update of either application.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Update {

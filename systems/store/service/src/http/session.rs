@@ -48,9 +48,6 @@ struct CallParameters {
     /// The timeout in milliseconds, retries included. With 0, each replica is tried once.
     #[param(maximum = 60000, default = 10000)]
     timeout_ms: Option<u64>,
-    /// The former name of `timeout_ms`.
-    #[param(ignore)]
-    patience_ms: Option<u64>,
 }
 
 fn order_schema() -> ObjectBuilder {
@@ -108,10 +105,9 @@ impl<S: Send + Sync> FromRequestParts<S> for Session {
                 return Err(Problem::bad("order", message));
             }
         };
-        let timeout_ms = query.timeout_ms.or(query.patience_ms).unwrap_or(DEFAULT_TIMEOUT_MS);
+        let timeout_ms = query.timeout_ms.unwrap_or(DEFAULT_TIMEOUT_MS);
         if timeout_ms > MAX_TIMEOUT_MS {
-            let name = if query.timeout_ms.is_some() { "timeout_ms" } else { "patience_ms" };
-            return Err(Problem::bad(name, format!("{name}: at most {MAX_TIMEOUT_MS}")));
+            return Err(Problem::bad("timeout_ms", format!("timeout_ms: at most {MAX_TIMEOUT_MS}")));
         }
         Ok(Self { seen, order, timeout: Duration::from_millis(timeout_ms) })
     }

@@ -11,10 +11,6 @@ pub(crate) use on_demand::OnDemand;
 pub use remote::Remote;
 pub use servers::{ServerState, Servers, ServersError};
 
-/// The former name of [`ServersError`].
-#[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
-pub use ServersError as Trouble;
-
 /// For fuzzing: parses bytes as a front end's response.
 pub(crate) fn fuzz(bytes: &[u8]) {
     remote::fuzz(bytes);

@@ -43,7 +43,6 @@ use rumormill_core::property::Property;
 use rumormill_core::{Context, Instant, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Seat};
 use serde::Serialize;
 
-pub use crate::deprecated::swarm::*;
 pub use bitfield::Bitfield;
 pub use config::{Config, InjectedBug};
 pub use message::{Bytes, Held, Message};

@@ -11,7 +11,6 @@ mod successor_list;
 #[cfg(test)]
 mod tests;
 
-pub use crate::deprecated::chord::*;
 pub use disjoint_path_lookup::DisjointPathLookup;
 pub use fingers::{Finger, Fingers, first_power};
 pub use iterative_lookup::IterativeLookup;

@@ -10,7 +10,6 @@
 mod k_buckets;
 mod node_lookup;
 
-pub use crate::deprecated::kademlia::*;
 pub use k_buckets::{BUCKET_MAX, Buckets};
 pub use node_lookup::NodeLookup;
 

@@ -1,8 +1,6 @@
-//! Deprecated: the built-in protocols under their old paths. Each is now in its system's crate, for example
-//! `rumormill-raft-protocol`.
-#![allow(deprecated, reason = "the old names are what this crate is for")]
+//! The protocols of the built-in systems, to embed in your own.
 
-pub use rumormill_dht_protocol::{Depot, Dht, StorageNode, content, depot, dht, ring, storage_node};
+pub use rumormill_dht_protocol::{Dht, StorageNode, content, dht, ring, storage_node};
 pub use rumormill_flood_protocol::{self as flood, Flood};
 pub use rumormill_membership_protocol::{self as membership, Membership, Swim};
 pub use rumormill_overlay_protocol::{Overlay, Router, overlay, router, tracker};
