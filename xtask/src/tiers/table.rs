@@ -83,6 +83,8 @@ pub const CI: &[&str] = &[
     "rumormill-supervisor",
     "rumormill-table",
     "rumormill-trace",
+    // The programs of the last release.
+    "rumormill-released::programs",
     // The search on known bugs, and the decoders on damaged input.
     "rumormill-bugs::search",
     "rumormill-examples",
@@ -130,6 +132,8 @@ pub const FULL: &[&str] = &[
     "rumormill-bugs::search long_search_finds::",
     "rumormill-bugs::search search_finds_every_other_bug",
     "rumormill-deep-bugs",
+    "rumormill-released::programs find_a_bug::",
+    "rumormill-released::programs tokio_template::",
     "rumormill-noraft::noraft",
     // The systems' unit tests and scenarios.
     "rumormill-charts-service",
