@@ -151,7 +151,7 @@ fn old_ring_folders_and_invitation_still_work() {
         run(directory.path(), format!("ring {command} --server {}", node.http).split(' '))
     };
 
-    let founder = start("--dir first --found");
+    let founder = start("--dir first --bootstrap");
     let contact = founder.ready["contact"].as_str().unwrap();
     assert!(contact.starts_with(FOUNDER), "{contact}");
     assert_eq!(ask(&founder, "get greeting").expect(0).out, "hello");

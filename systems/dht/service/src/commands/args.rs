@@ -245,7 +245,7 @@ pub(crate) struct NodeArgs {
     pub(crate) dir: Option<PathBuf>,
     /// Bootstrap a new ring from the data in the folder, if the other nodes of its ring are permanently lost; with
     /// --join, add the data to such a ring
-    #[arg(long = "bootstrap", alias = "found")]
+    #[arg(long = "bootstrap")]
     pub(crate) found: bool,
     /// Start a ring that admits only invited nodes: see `rumormill ring invite` [default: beyond loopback]
     #[arg(long, conflicts_with_all = ["join", "allow", "open"])]
@@ -256,7 +256,7 @@ pub(crate) struct NodeArgs {
     #[command(flatten)]
     pub(crate) open: OpenArgs,
     /// Number of replicas of each key: the same on all nodes of a ring [default: as before in --dir, or 3]
-    #[arg(long = "replication-factor", alias = "copies", value_name = "N")]
+    #[arg(long = "replication-factor", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u8).range(1..=16))]
     pub(crate) copies: Option<u8>,
     /// The upload limit for shared content, in KiB per second [default: unlimited]
@@ -325,7 +325,7 @@ pub(crate) struct WatchArgs {
 pub(crate) struct InviteArgs {
     /// The permission to grant: read; write, which also allows running a node; or admin, which also allows inviting
     /// others
-    #[arg(long = "permission", alias = "right", value_name = "LEVEL", value_enum, default_value = "write")]
+    #[arg(long = "permission", value_name = "LEVEL", value_enum, default_value = "write")]
     pub(crate) right: Allowed,
     /// How long the invitation is valid
     #[arg(long = "for", value_name = "DURATION", default_value = "7d", value_parser = humantime::parse_duration)]

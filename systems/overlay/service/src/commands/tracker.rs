@@ -40,7 +40,7 @@ pub(crate) struct TrackerArgs {
     #[arg(long, value_name = "N", default_value_t = Config::default().nodes_max)]
     nodes: usize,
     /// The maximum number of nodes in the reply to a new node [default: all]
-    #[arg(long = "reply-nodes", alias = "told", value_name = "N")]
+    #[arg(long = "reply-nodes", value_name = "N")]
     told: Option<usize>,
     /// Print the journal of the tracker with this --dir, and the resulting state
     #[arg(long, value_name = "DIR", conflicts_with_all = ["dir", "http", "listen", "open", "told", "nodes"])]

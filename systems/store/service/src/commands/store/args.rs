@@ -121,7 +121,7 @@ pub(crate) struct UpArgs {
     #[arg(long, conflicts_with = "data")]
     pub(crate) sample: bool,
     /// Run each front end in its own process, so that it survives its replica
-    #[arg(long = "separate-front-ends", alias = "apart")]
+    #[arg(long = "separate-front-ends")]
     pub(crate) apart: bool,
     /// The HTTP address of the first front end; port 0 picks a free port, as the other front ends always do
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:0")]
@@ -225,7 +225,7 @@ pub(crate) struct OneArgs {
     #[arg(long, value_name = "N")]
     pub(crate) number: u32,
     /// This is the store's first start: an empty disk is new, not lost
-    #[arg(long = "bootstrap", alias = "found")]
+    #[arg(long = "bootstrap")]
     pub(crate) found: bool,
     /// If the database is damaged, exit instead of setting it aside and recovering from the other replicas
     #[arg(long)]
