@@ -12,6 +12,11 @@ pub fn announce(service: &RunningService) -> Option<Announcement> {
     if service.addresses.is_empty() {
         return None;
     }
-    let announced = Announcement::new(service, &announcements());
-    announced.map_err(|error| output::note(&format!("cannot announce this service to local labs: {error}"))).ok()
+    match Announcement::new(service, &announcements()) {
+        Ok(announcement) => Some(announcement),
+        Err(error) => {
+            output::note(&format!("cannot announce this service to local labs: {error}"));
+            None
+        }
+    }
 }

@@ -7,13 +7,20 @@ use rumormill_experiment::{Problem, Values};
 
 use crate::Failure;
 
-/// The variable that does for all commands what `--snapshot-memory` does for a local search.
+/// The environment variable that sets the memory for snapshots in all commands, as `--snapshot-memory` does in one.
 pub(crate) const SNAPSHOT_MEMORY: &str = "RUMORMILL_SNAPSHOT_MEMORY";
 
-pub(crate) fn memory_size(text: &str) -> Result<u64, String> {
-    let bytes = text.parse().ok().map(|size: bytesize::ByteSize| size.as_u64());
-    let is_sensible = |bytes: &u64| *bytes == 0 || (1 << 20..=1 << 50).contains(bytes);
-    bytes.filter(is_sensible).ok_or_else(|| format!("{text:?} is neither 0 nor a size from 1MiB to 1PiB, such as 4GiB"))
+/// The error for a text that is not an acceptable amount of memory.
+#[derive(Debug, thiserror::Error)]
+#[error("{0:?} is neither 0 nor a size from 1MiB to 1PiB, such as 4GiB")]
+pub(crate) struct InvalidMemorySize(String);
+
+/// Parses the memory for snapshots, in bytes.
+pub(crate) fn memory_size(text: &str) -> Result<u64, InvalidMemorySize> {
+    match text.parse::<bytesize::ByteSize>().map(|size| size.as_u64()) {
+        Ok(bytes) if bytes == 0 || (1 << 20..=1 << 50).contains(&bytes) => Ok(bytes),
+        _ => Err(InvalidMemorySize(text.into())),
+    }
 }
 
 /// The folders of experiments and of recorded runs.
@@ -74,7 +81,7 @@ pub(crate) struct Choice {
     pub(crate) compose: ComposeArgs,
 }
 
-/// The heading of the options for them in `--help`.
+/// The heading of [`ComposeArgs`] in `--help`.
 const COMPOSE: &str = "Compose files";
 
 /// How a Compose file is read.
@@ -101,7 +108,7 @@ pub(crate) struct ComposeArgs {
 }
 
 impl Choice {
-    /// The experiment's name or file, for which the first `-f` can stand.
+    /// Returns the experiment's name or file: the positional argument, or else the first `-f`.
     pub(crate) fn experiment(&self) -> &str {
         self.experiment.as_ref().or(self.compose.file.first()).map_or("", String::as_str)
     }
@@ -110,41 +117,68 @@ impl Choice {
 /// The value of `--seeds`: the first and last seed, inclusive.
 pub(crate) type Seeds = (u64, u64);
 
-pub(crate) fn seeds(text: &str) -> Result<Seeds, String> {
-    let number = |text: &str| text.trim().parse::<u64>().map_err(|_| "write for example 1..1000");
+/// Why a text is not a range of seeds.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum SeedsError {
+    #[error("write for example 1..1000")]
+    NotANumber,
+    #[error("write --seed 0 for that seed, or a range such as --seeds 1..100")]
+    Zero,
+    /// A single number could be a count or a seed.
+    #[error("write --seeds 1..{0} for {0} seeds, or --seed {0} for that one seed")]
+    Ambiguous(u64),
+    #[error("the first seed is greater than the last")]
+    Descending,
+}
+
+/// Parses `FIRST..LAST` or `FIRST..=LAST`, both of which include the last seed.
+pub(crate) fn seeds(text: &str) -> Result<Seeds, SeedsError> {
     let Some((first, last)) = text.split_once("..") else {
-        return match number(text)? {
-            0 => Err("write --seed 0 for that seed, or a range such as --seeds 1..100".into()),
+        return match seed(text)? {
+            0 => Err(SeedsError::Zero),
             1 => Ok((1, 1)),
-            count => Err(format!("write --seeds 1..{count} for {count} seeds, or --seed {count} for that one seed")),
+            number => Err(SeedsError::Ambiguous(number)),
         };
     };
-    let (first, last) = (number(first)?, number(last.trim_start_matches('='))?);
-    if first > last { Err("the first seed is greater than the last".into()) } else { Ok((first, last)) }
+    let first = seed(first)?;
+    let last = seed(last.trim_start_matches('='))?;
+    if first > last {
+        return Err(SeedsError::Descending);
+    }
+    Ok((first, last))
+}
+
+fn seed(text: &str) -> Result<u64, SeedsError> {
+    text.trim().parse().map_err(|_| SeedsError::NotANumber)
 }
 
 /// Returns the requested number of threads, or one per core.
 pub(crate) fn threads(requested: Option<u32>) -> u32 {
-    let cores = || std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1));
     requested.unwrap_or_else(cores).clamp(1, 256)
+}
+
+fn cores() -> u32 {
+    std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1))
 }
 
 /// Parses the values of `--set`.
 pub(crate) fn assignments(pairs: &[String], example: &str) -> Result<Values, Problem> {
-    let parse = |pair: &String| match pair.split_once('=') {
-        Some((name, value)) => Ok((name.trim().into(), value.into())),
-        None => {
-            Err(Problem::field("set", format!("\"{pair}\" has no \"=\"")).next(format!("for example: --set {example}")))
-        }
-    };
-    pairs.iter().map(parse).collect()
+    let mut values = Values::new();
+    for pair in pairs {
+        let Some((name, value)) = pair.split_once('=') else {
+            let problem = Problem::field("set", format!("\"{pair}\" has no \"=\""));
+            return Err(problem.next(format!("for example: --set {example}")));
+        };
+        values.insert(name.trim().into(), value.into());
+    }
+    Ok(values)
 }
 
 pub(crate) fn positive_duration(text: &str) -> Result<std::time::Duration, &'static str> {
-    humantime::parse_duration(text)
-        .ok()
-        .filter(|span| !span.is_zero())
-        .ok_or("write a duration above 0, for example 60s")
+    match humantime::parse_duration(text) {
+        Ok(duration) if !duration.is_zero() => Ok(duration),
+        _ => Err("write a duration above 0, for example 60s"),
+    }
 }
 
 #[cfg(test)]

@@ -38,8 +38,10 @@ impl Bar {
     fn show(&self, template: &str, done: u64, total: u64, words: impl FnOnce() -> String) {
         if self.began.elapsed() < SHOW_AFTER {
             return;
-        } else if !console::user_attended_stderr() {
-            return super::heartbeat::say(words);
+        }
+        if !console::user_attended_stderr() {
+            super::heartbeat::say(words);
+            return;
         }
         let mut bar = self.bar.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         let bar = bar.get_or_insert_with(|| {
@@ -56,7 +58,7 @@ impl Bar {
         self.set(self.began.elapsed().min(budget).as_millis() as u64, budget.as_millis() as u64, words);
     }
 
-    /// Returns how many of these things have been done in a second.
+    /// Returns `done` divided by the seconds since the bar was created.
     pub(crate) fn rate(&self, done: u64) -> f64 {
         done as f64 / self.began.elapsed().as_secs_f64()
     }
@@ -79,7 +81,7 @@ pub(crate) fn clear_line() {
 /// Prints a note on a line of its own, also while a bar is visible.
 pub(crate) fn note_above(text: &str) {
     clear_line();
-    text.lines().for_each(output::note);
+    output::notes(text.lines());
 }
 
 /// An observer that shows a run's progress.
@@ -96,11 +98,13 @@ impl RunBar {
 impl Observer for RunBar {
     fn clock(&mut self, _: Instant, progress: &Progress) {
         // Count the progress targets that are met, which advances sooner. Without targets, count finished peers.
-        let (met, all) = progress.targets.values().fold((0, 0), |(met, all), one| (met + one.met, all + one.peers));
+        let met: u64 = progress.targets.values().map(|target| target.met).sum();
+        let all: u64 = progress.targets.values().map(|target| target.peers).sum();
         let (done, total) = if all > 0 { (met, all) } else { (u64::from(progress.done), u64::from(progress.peers)) };
         self.bar.set(done, total, || {
             let rate = progress.events as f64 / progress.wall_seconds.max(1e-3);
-            let (time, events) = (output::seconds(progress.virtual_seconds), output::count(progress.events));
+            let time = output::seconds(progress.virtual_seconds);
+            let events = output::count(progress.events);
             format!("{time} simulated, {events} events, {} per second", output::count(rate as u64))
         });
     }

@@ -50,15 +50,18 @@ impl Run for BranchArgs {
         let change = change(&self, &recorded.file().source)?;
         let at = workbench.branch_time(recorded.file(), span("at", &self.at)?)?;
         let resolved = workbench.branch(recorded.file(), at, &change)?;
-        let record = (!self.no_record).then(|| context.folders.runs.clone());
+        let record = if self.no_record { None } else { Some(context.folders.runs.clone()) };
         let order = Order { record, ..resolved.order };
         run::run_and_report(Resolved { order, ..resolved }, workbench, self.json, false)
     }
 }
 
+/// Reads what the options change at the branch point. `experiment` is the source of the parent run's experiment.
 fn change(args: &BranchArgs, experiment: &str) -> Result<Change, Problem> {
-    let mut faults =
-        args.fault.iter().map(|text| read_faults(text, experiment)).collect::<Result<Vec<_>, _>>()?.concat();
+    let mut faults = Vec::new();
+    for text in &args.fault {
+        faults.extend(read_faults(text, experiment)?);
+    }
     for spec in &args.request {
         faults.push(request(spec)?);
     }
@@ -69,26 +72,31 @@ fn change(args: &BranchArgs, experiment: &str) -> Result<Change, Problem> {
 
 /// Parses a request such as `3: sync`, or `*: sync` for all peers.
 fn request(spec: &str) -> Result<Fault, Problem> {
-    let wrong = || {
-        Problem::field("request", format!("\"{spec}\" is not of the form PEER: TEXT"))
-            .next("for example: --request \"3: sync\", or \"*: sync\" for all peers")
-    };
-    let (peer, text) = spec.split_once(':').ok_or_else(wrong)?;
-    let peers = match peer.trim() {
-        "*" => Peers::All,
-        number => Peers::Numbers(vec![number.parse().map_err(|_| wrong())?]),
-    };
-    Ok(Fault::Request { peers, text: text.trim().into() })
+    if let Some((peer, text)) = spec.split_once(':')
+        && let Some(peers) = addressed_peers(peer.trim())
+    {
+        return Ok(Fault::Request { peers, text: text.trim().into() });
+    }
+    Err(Problem::field("request", format!("\"{spec}\" is not of the form PEER: TEXT"))
+        .next("for example: --request \"3: sync\", or \"*: sync\" for all peers"))
 }
 
+fn addressed_peers(text: &str) -> Option<Peers> {
+    match text {
+        "*" => Some(Peers::All),
+        number => Some(Peers::Numbers(vec![number.parse().ok()?])),
+    }
+}
+
+/// Parses the duration in the option `field`.
 fn span(field: &str, text: &str) -> Result<Duration, Problem> {
-    let wrong = || Problem::field(field, format!("\"{text}\" is not a duration")).next("for example: 1.5s");
     // Accept fractional seconds, so that times can be copied from the web UI.
     let seconds = text.trim().strip_suffix('s').and_then(|seconds| seconds.parse::<f64>().ok());
-    match seconds {
-        Some(seconds) => Duration::try_from_secs_f64(seconds).map_err(|_| wrong()),
-        None => humantime::parse_duration(text).map_err(|_| wrong()),
-    }
+    let duration = match seconds {
+        Some(seconds) => Duration::try_from_secs_f64(seconds).ok(),
+        None => humantime::parse_duration(text).ok(),
+    };
+    duration.ok_or_else(|| Problem::field(field, format!("\"{text}\" is not a duration")).next("for example: 1.5s"))
 }
 
 #[cfg(test)]

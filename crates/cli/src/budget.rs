@@ -10,6 +10,7 @@ use crate::interrupt::Interrupt;
 #[derive(Clone, Copy)]
 pub(crate) struct Budget {
     began: Instant,
+    /// The length of the budget, or `None` if there is no limit.
     pub(crate) whole: Option<Duration>,
 }
 
@@ -22,12 +23,17 @@ impl Budget {
         self.whole.map(|whole| whole.saturating_sub(self.began.elapsed()))
     }
 
-    /// Returns how long a report may still spend on runs. The last fifth of the overtime is for writing it.
+    /// Returns how long a report may still spend on runs, or `None` if there is no limit. An interrupt counts as a
+    /// budget that ends at once.
     pub(crate) fn left_for_report(self, interrupt: &Interrupt) -> Option<Duration> {
-        let after = |budget: Duration, since: &Instant| {
-            budget.saturating_add(overtime(budget) / 5 * 4).saturating_sub(since.elapsed())
-        };
-        let of_interrupt = interrupt.asked_at().map(|since| after(Duration::ZERO, since));
-        self.whole.map(|whole| after(whole, &self.began)).into_iter().chain(of_interrupt).min()
+        let by_budget = self.whole.map(|whole| left_with_overtime(whole, self.began));
+        let by_interrupt = interrupt.asked_at().map(|asked_at| left_with_overtime(Duration::ZERO, *asked_at));
+        [by_budget, by_interrupt].into_iter().flatten().min()
     }
+}
+
+/// Returns what is left of `budget` and of its [`overtime`], the time by which a command may exceed it. The last fifth
+/// of the overtime is kept for writing the report.
+fn left_with_overtime(budget: Duration, began: Instant) -> Duration {
+    budget.saturating_add(overtime(budget) / 5 * 4).saturating_sub(began.elapsed())
 }

@@ -1,5 +1,7 @@
 //! `rumormill check`: checks properties against the trace of a recorded run.
 
+use std::path::Path;
+
 use rumormill_core::explanation::Names;
 use rumormill_core::property::label;
 use rumormill_run::Rechecked;
@@ -42,22 +44,27 @@ impl Run for CheckArgs {
         let [name] = &self.paths[..] else {
             return Err(Failure::input(anyhow::anyhow!("name one run, or the model of these histories with --model")));
         };
-        let extension = std::path::Path::new(name).extension();
-        if name == "-" || extension.is_some_and(|end| ["edn", "jsonl", "log", "txt"].iter().any(|it| end == *it)) {
+        let extension = Path::new(name).extension().and_then(|extension| extension.to_str());
+        if name == "-" || matches!(extension, Some("edn" | "jsonl" | "log" | "txt")) {
             return Err(history::lack_of_model(name));
         }
-        let is_json = extension.is_some_and(|end| end == "json") && !name.ends_with("run.json");
-        let run = context.folders.open(name).map_err(|why| if is_json { history::lack_of_model(name) } else { why })?;
+        let may_be_history = extension == Some("json") && !name.ends_with("run.json");
+        let run = match context.folders.open(name) {
+            Err(_) if may_be_history => return Err(history::lack_of_model(name)),
+            opened => opened?,
+        };
         let checked = context.workbench()?.check_recorded(&run, &self.property)?;
         if self.json.json {
             output::json(&checked);
         } else {
             show(&checked, &Logs::host_names(&run));
         }
-        Ok(match checked.undecided {
-            _ if !checked.violations.is_empty() => Exit::Failed,
-            Some(_) => crate::exit::INCONCLUSIVE,
-            None => Exit::Success,
+        Ok(if !checked.violations.is_empty() {
+            Exit::Failed
+        } else if checked.undecided.is_some() {
+            crate::exit::INCONCLUSIVE
+        } else {
+            Exit::Success
         })
     }
 }
@@ -65,11 +72,12 @@ impl Run for CheckArgs {
 fn show(checked: &Rechecked, names: &Names) {
     let mut table = output::plain_table();
     for property in &checked.checked {
-        let holds = checked.violations.iter().all(|violation| violation.property != property.name);
-        let verdict = match holds {
-            true if checked.vacuous.contains(&property.name) => console::style("no evidence").yellow(),
-            true => console::style("holds").green(),
-            false => console::style("violated").red(),
+        let verdict = if checked.violations.iter().any(|violation| violation.property == property.name) {
+            console::style("violated").red()
+        } else if checked.vacuous.contains(&property.name) {
+            console::style("no evidence").yellow()
+        } else {
+            console::style("holds").green()
         };
         table.add_row([
             output::strong_cell(label(property.name)),
@@ -78,8 +86,8 @@ fn show(checked: &Rechecked, names: &Names) {
         ]);
     }
     output::print(&table);
-    checked.violations.iter().for_each(|violation| run_report::violation(violation, names));
-    checked.undecided.iter().for_each(|why| output::line(why));
+    run_report::print_violations(&checked.violations, names);
+    output::lines(&checked.undecided);
     output::line(&output::quiet(&format!("{} read", output::plural(checked.events, "event"))));
     for property in &checked.not_checked {
         output::note(&format!(

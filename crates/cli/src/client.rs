@@ -80,9 +80,11 @@ impl Server {
     pub fn at(address: &str, within: Duration) -> Result<Self, Failure> {
         let url = if address.contains("://") { address.to_string() } else { format!("http://{address}") };
         let url = url.trim_end_matches('/').to_string();
-        let parsed = url.parse::<ureq::http::Uri>().ok();
-        let is_address = |uri: &ureq::http::Uri| uri.scheme_str() == Some("http") && matches!(uri.path(), "" | "/");
-        if !parsed.is_some_and(|uri| is_address(&uri)) {
+        let is_bare_address = match url.parse::<ureq::http::Uri>() {
+            Ok(uri) => uri.scheme_str() == Some("http") && matches!(uri.path(), "" | "/"),
+            Err(_) => false,
+        };
+        if !is_bare_address {
             return Err(Failure::Input(anyhow!("{address}: write a node's address, such as http://127.0.0.1:7300")));
         }
         Ok(Self { url, agent: config(within).build().into() })
@@ -100,18 +102,18 @@ impl Server {
         if let Some(named) = named {
             return Self::at(named, within);
         }
-        let (first, last) = (ports.start, ports.end - 1);
         // A closed loopback port refuses the connection at once, so the scan is fast.
-        let found = ports
-            .map(|port| format!("127.0.0.1:{port}"))
-            .find(|address| Self::at(address, PROBE_TIMEOUT).is_ok_and(&predicate));
-        let no_server = || {
-            anyhow!(
-                "no node listens on this machine, ports {first} to {last}; start one with `{start}`, or name one with \
-                 --server URL"
-            )
-        };
-        Self::at(&found.ok_or_else(|| Failure::Input(no_server()))?, within)
+        for port in ports.clone() {
+            let address = format!("127.0.0.1:{port}");
+            if Self::at(&address, PROBE_TIMEOUT).is_ok_and(&predicate) {
+                return Self::at(&address, within);
+            }
+        }
+        Err(Failure::Input(anyhow!(
+            "no node listens on this machine, ports {} to {}; start one with `{start}`, or name one with --server URL",
+            ports.start,
+            ports.end - 1
+        )))
     }
 
     /// POSTs `what` to `path` as JSON.

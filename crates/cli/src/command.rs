@@ -54,24 +54,27 @@ impl Context {
             registry = registry.with_snapshot_memory(bytes);
         }
         let experiments = &self.folders.experiments;
-        Ok(match experiments.to_str().filter(|name| Gallery::is_file_name(name) && !experiments.is_dir()) {
-            Some(file) => Workbench { gallery, registry, peer }.open(file)?,
-            None => Workbench { gallery: gallery.with_folder(experiments), registry, peer },
-        })
+        if let Some(file) = experiments.to_str()
+            && Gallery::is_file_name(file)
+            && !experiments.is_dir()
+        {
+            return Ok(Workbench { gallery, registry, peer }.open(file)?);
+        }
+        Ok(Workbench { gallery: gallery.with_folder(experiments), registry, peer })
     }
 
-    /// Builds a workbench that can repeat a recorded run. It also knows the run's experiment if the working directory
-    /// has that very file; the run's own copy is untrusted.
+    /// Builds a workbench that can repeat a recorded run. The run's own copy of its experiment is untrusted, so the
+    /// workbench has the experiment only if the working directory has a file with the same source.
     pub(crate) fn workbench_for(&self, run: &RunFile) -> Result<Workbench, Failure> {
-        let files = ["star", "yaml", "yml"].map(|extension| format!("{}.{extension}", run.experiment));
-        let is_here = |file: &&String| {
-            !run.experiment.contains('/')
-                && Gallery::empty().find(file).is_ok_and(|it| it.source_without_secrets() == run.source)
-        };
-        Ok(match files.iter().find(is_here) {
-            Some(file) => self.workbench()?.open(file)?,
-            None => self.workbench()?,
-        })
+        if !run.experiment.contains('/') {
+            for extension in ["star", "yaml", "yml"] {
+                let file = format!("{}.{extension}", run.experiment);
+                if Gallery::empty().find(&file).is_ok_and(|found| found.source_without_secrets() == run.source) {
+                    return Ok(self.workbench()?.open(&file)?);
+                }
+            }
+        }
+        self.workbench()
     }
 
     /// Builds the workbench for use on a remote host, ignoring any experiments in that host's working directory.

@@ -5,7 +5,6 @@ use rumormill_lab_server::compare::{Compared, Difference, Total, compare as comp
 use rumormill_lab_server::view::RunLine;
 use rumormill_lab_server::view::log::LogLine;
 use rumormill_trace::{Meter, Run};
-use serde_json::Value;
 
 use super::{CommandResult, Context, Exit, Failure, Folders, JsonArgs, output};
 
@@ -46,29 +45,30 @@ fn open(name: &str, folders: &Folders) -> Result<(RunLine, Run), Failure> {
 
 fn show(compared: &Compared) {
     for (run, letter) in compared.runs.iter().zip('A'..) {
-        let ended = run.outcome.map_or_else(|| "not ended".to_string(), output::outcome);
+        let ended = match run.outcome {
+            Some(outcome) => output::outcome(outcome),
+            None => "not ended".into(),
+        };
         output::line(&format!("{}  {}  {ended}", output::strong(&letter.to_string()), run.name));
     }
-    asked(compared);
+    print_settings(compared);
     output::line("");
-    totals(compared);
-    for (letter, ((difference, same), aligned)) in
-        ('B'..).zip(compared.differences.iter().zip(&compared.same).zip(&compared.aligned))
-    {
-        let how = output::quiet(&format!("compared {}", aligned.name()));
-        match difference {
-            Some(difference) => differ(letter, difference, &how),
-            None => output::line(&format!(
-                "\nA and {letter} {}: {} events  {how}",
-                output::strong("agree"),
-                output::count(*same)
-            )),
+    print_totals(compared);
+    for (index, letter) in ('B'..).take(compared.differences.len()).enumerate() {
+        let how = output::quiet(&format!("compared {}", compared.aligned[index].name()));
+        match &compared.differences[index] {
+            Some(difference) => print_difference(letter, difference, &how),
+            None => {
+                let events = output::count(compared.same[index]);
+                output::line(&format!("\nA and {letter} {}: {events} events  {how}", output::strong("agree")));
+            }
         }
     }
-    compared.notes.iter().for_each(|note| output::note(note));
+    output::notes(&compared.notes);
 }
 
-fn totals(compared: &Compared) {
+/// Prints each total of each run, and its ratio to that of the first run.
+fn print_totals(compared: &Compared) {
     let letters: Vec<String> = ('A'..).take(compared.runs.len()).map(String::from).collect();
     let mut head = vec!["".to_string()];
     head.extend(letters.iter().cloned());
@@ -76,16 +76,19 @@ fn totals(compared: &Compared) {
     let numbers: Vec<usize> = (1..head.len()).collect();
     let mut table = output::table(&head.iter().map(String::as_str).collect::<Vec<_>>(), &numbers);
     for total in &compared.totals {
-        let values = total.values.iter().map(|value| value.map_or_else(|| "-".into(), |value| figure(total, value)));
-        let ratio = |ratio: &Option<f64>| ratio.map_or_else(|| "-".to_string(), |ratio| format!("{ratio:.3}"));
-        let ratios = total.ratios.iter().skip(1).map(ratio);
-        let row = std::iter::once(total.name.clone()).chain(values).chain(ratios);
-        table.add_row(row.map(Cell::new).collect::<Vec<_>>());
+        let mut row = vec![total.name.clone()];
+        for &value in &total.values {
+            row.push(output::or_dash(value, |value| format_total(total, value)));
+        }
+        for &ratio in total.ratios.iter().skip(1) {
+            row.push(output::or_dash(ratio, |ratio| format!("{ratio:.3}")));
+        }
+        table.add_row(row);
     }
     output::print(&table);
 }
 
-fn figure(total: &Total, value: f64) -> String {
+fn format_total(total: &Total, value: f64) -> String {
     match total.unit {
         "s" => output::seconds(value),
         "B" => output::bytes(value as u64),
@@ -94,46 +97,55 @@ fn figure(total: &Total, value: f64) -> String {
     }
 }
 
-fn asked(compared: &Compared) {
+/// Prints the settings in which the runs differ.
+fn print_settings(compared: &Compared) {
     if compared.parameters.is_empty() {
         return;
     }
     output::line(&format!("\n{}", output::strong("differing settings")));
     let mut table = output::plain_table();
-    for asked in &compared.parameters {
-        let words = |value: &Value| match value {
-            Value::Null => "-".to_string(),
-            Value::String(text) => text.clone(),
-            other => other.to_string(),
-        };
-        let row = std::iter::once(output::quiet_cell(&asked.name)).chain(asked.values.iter().map(words).map(Cell::new));
-        table.add_row(row.collect::<Vec<_>>());
+    for setting in &compared.parameters {
+        let mut row = vec![output::quiet_cell(&setting.name)];
+        for value in &setting.values {
+            row.push(if value.is_null() { Cell::new("-") } else { Cell::new(output::unquoted(value)) });
+        }
+        table.add_row(row);
     }
     output::print(&table);
 }
 
-fn differ(letter: char, difference: &Difference, how: &str) {
+/// Prints the first event in which the run `letter` differs from run A, after the last events that they share.
+fn print_difference(letter: char, difference: &Difference, how: &str) {
     let same = output::plural(difference.same, "event");
     output::line(&format!("\nA and {letter} {} after {same} in common  {how}", output::strong("differ")));
     for event in &difference.before {
-        output::line(&output::quiet(&format!("    {}", words(event))));
+        output::line(&output::quiet(&format!("    {}", format_event(event))));
     }
     for (letter, event) in [('A', &difference.left), (letter, &difference.right)] {
-        let event = event.as_ref().map_or_else(|| "has no more events".into(), words);
+        let event = match event {
+            Some(event) => format_event(event),
+            None => "has no more events".into(),
+        };
         output::line(&format!("  {} {event}", output::strong(&letter.to_string())));
     }
 }
 
-fn words(event: &LogLine) -> String {
+fn format_event(event: &LogLine) -> String {
     let who = if event.peer == 0 { "network".into() } else { format!("peer {}", event.peer) };
-    let other = event.other.map(|other| format!(" {other}")).unwrap_or_default();
-    let way = match event.kind {
-        "sent" | "dropped" => " to",
-        "delivered" => " from",
-        _ => "",
-    };
-    let way = if event.other.is_some() { way } else { "" };
-    let text = if event.text.is_empty() { String::new() } else { format!(": {}", event.text) };
-    let name = if event.name.is_empty() { String::new() } else { format!(" {}", event.name) };
-    format!("{:>9}  {who} {}{name}{way}{other}{text}", output::seconds(event.t), event.kind)
+    let mut line = format!("{:>9}  {who} {}", output::seconds(event.t), event.kind);
+    if !event.name.is_empty() {
+        line += &format!(" {}", event.name);
+    }
+    if let Some(other) = event.other {
+        let direction = match event.kind {
+            "sent" | "dropped" => " to",
+            "delivered" => " from",
+            _ => "",
+        };
+        line += &format!("{direction} {other}");
+    }
+    if !event.text.is_empty() {
+        line += &format!(": {}", event.text);
+    }
+    line
 }

@@ -60,40 +60,57 @@ pub(crate) struct DebugArgs {
     command: Vec<String>,
 }
 
-/// Reads a time with a unit, or the seconds that logs and explanations show.
+/// Parses a time with a unit, or the fractional seconds that logs and explanations show.
 fn moment(text: &str) -> Result<Instant, &'static str> {
-    let seconds = text.trim_end_matches('s').trim().parse().ok().and_then(|it| Duration::try_from_secs_f64(it).ok());
-    let time = seconds.or_else(|| humantime::parse_duration(text).ok());
-    let nanos =
-        time.and_then(|time| i64::try_from(time.as_nanos()).ok()).ok_or("write a time such as 1.25s or 800ms")?;
+    const ADVICE: &str = "write a time such as 1.25s or 800ms";
+    let time = if let Ok(seconds) = text.trim_end_matches('s').trim().parse()
+        && let Ok(time) = Duration::try_from_secs_f64(seconds)
+    {
+        time
+    } else {
+        humantime::parse_duration(text).map_err(|_| ADVICE)?
+    };
+    let nanos = i64::try_from(time.as_nanos()).map_err(|_| ADVICE)?;
     Ok(Instant::from_nanos(nanos.unsigned_abs()))
 }
 
-/// A terminal gets a command's output as text, and a file or a pipe gets its bytes.
+/// Prints the output of a command that runs on the host. A terminal gets escaped text, and a file or a pipe the bytes.
 fn pass_on(is_error: bool, bytes: &[u8]) {
     let is_terminal = if is_error { std::io::stderr().is_terminal() } else { std::io::stdout().is_terminal() };
-    let text = is_terminal.then(|| {
-        let text = String::from_utf8_lossy(bytes);
-        text.split('\n').map(|line| escape::terminal(line).to_string()).collect::<Vec<_>>().join("\n")
-    });
-    let bytes = text.as_ref().map_or(bytes, String::as_bytes);
-    if is_error { _ = std::io::stderr().write_all(bytes) } else { output::raw(bytes) }
-}
-
-fn find_gdb() -> Result<(), Problem> {
-    Command::new("gdb").arg("--version").output().map(drop).map_err(|error| match error.kind() {
-        ErrorKind::NotFound => Problem::new("gdb is not on PATH").next("install it, as with `apt install gdb`"),
-        _ => Problem::new(format!("gdb cannot be started: {error}")),
-    })
-}
-
-fn create_empty(folder: &Path) -> Result<(), Problem> {
-    let entries = std::fs::create_dir_all(folder).and_then(|()| folder.read_dir());
-    match entries.map(|mut entries| entries.next()) {
-        Ok(None) => Ok(()),
-        Ok(Some(_)) => Err(Problem::new(format!("{} is not empty", folder.display())).next("name a new folder")),
-        Err(error) => Err(Problem::new(format!("{} cannot be created: {error}", folder.display()))),
+    let bytes = if is_terminal { &escape_lines(bytes).into_bytes() } else { bytes };
+    if is_error {
+        _ = std::io::stderr().write_all(bytes);
+    } else {
+        output::raw(bytes);
     }
+}
+
+/// Decodes `bytes` as text, and escapes all control characters except line breaks.
+fn escape_lines(bytes: &[u8]) -> String {
+    let text = String::from_utf8_lossy(bytes);
+    text.split('\n').map(|line| escape::terminal(line).to_string()).collect::<Vec<_>>().join("\n")
+}
+
+/// Fails if gdb cannot be started, which is better known before the run is simulated.
+fn require_gdb() -> Result<(), Problem> {
+    match Command::new("gdb").arg("--version").output() {
+        Ok(_) => Ok(()),
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            Err(Problem::new("gdb is not on PATH").next("install it, as with `apt install gdb`"))
+        }
+        Err(error) => Err(Problem::new(format!("gdb cannot be started: {error}"))),
+    }
+}
+
+/// Creates a folder, or checks that the existing one is empty.
+fn create_empty(folder: &Path) -> Result<(), Problem> {
+    let mut entries = std::fs::create_dir_all(folder)
+        .and_then(|()| folder.read_dir())
+        .map_err(|error| Problem::new(format!("{} cannot be created: {error}", folder.display())))?;
+    if entries.next().is_some() {
+        return Err(Problem::new(format!("{} is not empty", folder.display())).next("name a new folder"));
+    }
+    Ok(())
 }
 
 /// Returns the description of a run, and the workbench that knows its programs.
@@ -110,21 +127,34 @@ fn open(context: &Context, name: &str) -> Result<(Workbench, RunFile), Failure> 
 }
 
 impl DebugArgs {
+    /// Returns what the options ask of the host. `scratch` is the folder for a core file.
     fn question(&self, scratch: &Path) -> Result<Question, Problem> {
-        Ok(match &self.files {
-            Some(folder) => create_empty(folder).map(|()| Question::Files(folder.clone()))?,
-            None if self.gdb => find_gdb().map(|()| Question::Core { pid: self.pid, folder: scratch.into() })?,
-            None if self.at.is_some() && self.from > self.at => return Err(Problem::new("--from is later than --at")),
-            None if self.strace => Question::Calls { from: self.from.unwrap_or(Instant::ZERO), print: output::line },
-            None if self.command.is_empty() => Question::State,
-            None => Question::Command(self.command.clone(), pass_on),
+        if let Some(folder) = &self.files {
+            create_empty(folder)?;
+            return Ok(Question::Files(folder.clone()));
+        }
+        if self.gdb {
+            require_gdb()?;
+            return Ok(Question::Core { pid: self.pid, folder: scratch.into() });
+        }
+        if self.at.is_some() && self.from > self.at {
+            return Err(Problem::new("--from is later than --at"));
+        }
+        Ok(if self.strace {
+            Question::Calls { from: self.from.unwrap_or(Instant::ZERO), print: output::line }
+        } else if self.command.is_empty() {
+            Question::State
+        } else {
+            Question::Command(self.command.clone(), pass_on)
         })
     }
 
-    /// Says if the run is not what the user may take it for.
+    /// Warns if the simulation was refused, differs from the recording, or has ended before `--at`.
     fn warn(&self, file: &RunFile, Answer { report, time, .. }: &Answer) {
         let Some(report) = report else { return };
-        report.refusal().into_iter().for_each(output::warning);
+        if let Some(refusal) = report.refusal() {
+            output::warning(refusal);
+        }
         let is_whole = file.outcome != Some(Outcome::Stopped);
         if is_whole && file.digest.as_ref().is_some_and(|recorded| *recorded != report.digest.to_string()) {
             output::warning("this run differs from the recorded one; have its programs or their variables changed?");
@@ -156,18 +186,19 @@ impl Run for DebugArgs {
         let answer = workbench.protocol_of_run(&file)?.inquire(settings_of(&file, 1), &file.checks, inquiry);
         let answer = answer.map_err(|why| Failure::input(anyhow!(why)))?;
         self.warn(&file, &answer);
-        match (&answer.core, answer.exit_code, &self.files) {
-            (Some(core), ..) => return self.open_gdb(&answer.host, core),
-            (_, Some(code), _) => return Ok(Exit::Code(code as u8)),
-            (.., Some(folder)) => {
-                let [seen, durable] = ["seen", "durable"].map(|name| folder.join(name).display().to_string());
-                output::line(&format!(
-                    "wrote {seen} and {durable}; without an image, the host's folder is host/ in each"
-                ));
-            }
-            _ if self.strace => {}
-            _ if self.json => output::json(&answer.state),
-            _ => state::print(&answer),
+        if let Some(core) = &answer.core {
+            return self.open_gdb(&answer.host, core);
+        }
+        if let Some(code) = answer.exit_code {
+            return Ok(Exit::Code(code as u8));
+        }
+        if let Some(folder) = &self.files {
+            let [seen, durable] = ["seen", "durable"].map(|name| folder.join(name).display().to_string());
+            output::line(&format!("wrote {seen} and {durable}; without an image, the host's folder is host/ in each"));
+        } else if self.json {
+            output::json(&answer.state);
+        } else if !self.strace {
+            state::print(&answer);
         }
         Ok(Exit::Success)
     }

@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{CommandFactory, Parser};
+use clap::{ArgMatches, CommandFactory, Parser};
 use rumormill_experiment::Gallery;
 use rumormill_run::Registry;
+use tracing_subscriber::EnvFilter;
 
 use crate::destinations::Destinations;
 use crate::{Command, CommandResult, Context, Exit, Failure, Folders, Run, command::parsed, serve::LabArgs};
@@ -87,6 +88,7 @@ const BUILT_IN: &[(&str, &[(&str, Command)])] = &[
     ),
 ];
 
+/// The heading of the commands that systems register.
 const OF_SYSTEMS: &str = "Systems and extensions";
 
 /// The built-in commands whose help leaves out `--experiments` and `--runs`, as that of the systems does.
@@ -98,8 +100,12 @@ fn built_in() -> impl Iterator<Item = &'static (&'static str, Command)> {
 
 /// Returns the heading under which `--help` lists a command.
 fn group(name: &str) -> &'static str {
-    let group = BUILT_IN.iter().find(|(_, commands)| commands.iter().any(|(known, _)| *known == name));
-    group.map_or(OF_SYSTEMS, |(heading, _)| heading)
+    for (heading, commands) in BUILT_IN {
+        if commands.iter().any(|(known, _)| *known == name) {
+            return heading;
+        }
+    }
+    OF_SYSTEMS
 }
 
 /// Finds a command and builds its definition.
@@ -107,9 +113,16 @@ fn find(name: &str) -> Option<(&'static Command, clap::Command)> {
     if let Some((name, command)) = built_in().find(|(known, _)| *known == name) {
         return Some((command, (command.definition)().name(name)));
     }
-    inventory::iter::<Command>().map(|it| (it, (it.definition)())).find(|(_, it)| it.get_name() == name)
+    for command in inventory::iter::<Command>() {
+        let definition = (command.definition)();
+        if definition.get_name() == name {
+            return Some((command, definition));
+        }
+    }
+    None
 }
 
+/// Builds the definitions of all commands, in the order of `--help`.
 fn all() -> Vec<clap::Command> {
     let mut registered: Vec<_> = inventory::iter::<Command>().map(|command| (command.definition)()).collect();
     registered.sort_by(|left, right| left.get_name().cmp(right.get_name()));
@@ -119,94 +132,127 @@ fn all() -> Vec<clap::Command> {
 /// Parses the arguments and runs the command.
 pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().collect();
-    let first = arguments.get(1).and_then(|argument| argument.to_str()).unwrap_or_default();
-    // Build only the requested subcommand's parser: building all would dominate a short command's running time.
-    let table = table(match first {
-        // A peer process also skips argument parsing and logging setup.
-        "peer" if arguments.len() == 2 => return exit(registry.peer().map(|()| Exit::Success).map_err(Failure::run)),
-        "--version" | "-V" => Vec::new(),
-        name => find(name).map_or_else(all, |(_, definition)| vec![definition]),
-    });
-    let is_command = table.find_subcommand(first).is_some();
-    let hides_folders = is_command && (group(first) == OF_SYSTEMS || WITHOUT_FOLDERS.contains(&first));
-    let table = if hides_folders { help::without_folders(table) } else { table };
-    let is_maelstrom = first == "maelstrom";
+    let first = arguments.get(1).and_then(|argument| argument.to_str()).unwrap_or_default().to_string();
+    // A peer process skips argument parsing and logging setup, so that it starts quickly.
+    if first == "peer" && arguments.len() == 2 {
+        return exit(run_peer(&registry));
+    }
+    exit(parse_and_run(&first, arguments, registry, gallery))
+}
+
+/// Runs a command line. `first` is its first argument, which usually names the command.
+fn parse_and_run(first: &str, arguments: Vec<OsString>, registry: Registry, gallery: Gallery) -> CommandResult {
+    let mut parser = parser_for(first);
+    let is_command = parser.find_subcommand(first).is_some();
+    let is_of_system = group(first) == OF_SYSTEMS;
+    if is_command && (is_of_system || WITHOUT_FOLDERS.contains(&first)) {
+        parser = help::without_folders(parser);
+    }
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    let arguments = match crate::pack::unpack_arguments(first, arguments.clone()) {
-        Ok(unpacked) => unpacked,
-        Err(problem) => return exit(Err(problem.into())),
-    };
-    let arguments = options::rewrite(arguments.clone(), &table, &gallery);
-    let for_help = arguments.iter().any(help::is_request).then(|| table.clone());
-    let mut table = if for_help.is_some() { help::with_groups(table, group) } else { table };
-    let matches = match table.try_get_matches_from_mut(&arguments) {
+    let arguments = crate::pack::unpack_arguments(first, arguments)?;
+    let arguments = options::rewrite(arguments, &parser, &gallery);
+
+    let mut ungrouped = None;
+    if arguments.iter().any(help::is_request) {
+        ungrouped = Some(parser.clone());
+        parser = help::with_groups(parser, group);
+    }
+    let matches = match parser.try_get_matches_from_mut(&arguments) {
         Ok(matches) => matches,
         Err(error) if error.kind() == ErrorKind::DisplayHelp => {
             _ = error.print();
-            if let Some(table) = for_help {
-                help::print_parameters(&table, &arguments, gallery);
+            if let Some(parser) = ungrouped {
+                help::print_parameters(&parser, &arguments, gallery);
             }
-            return ExitCode::SUCCESS;
+            return Ok(Exit::Success);
         }
-        Err(error) if is_maelstrom && error.use_stderr() => {
+        Err(error) if first == "maelstrom" && error.use_stderr() => {
             _ = error.print();
-            return ExitCode::from(maelstrom::BAD_ARGUMENTS);
+            return Ok(Exit::Code(maelstrom::BAD_ARGUMENTS));
         }
         Err(mut error) => {
             if !is_command && error.get(ContextKind::InvalidSubcommand) == Some(&ContextValue::String(first.into())) {
                 unknown::suggest(&mut error, first, &all(), gallery);
             }
-            unknown::suggest_option(&mut error, &arguments, &table);
-            for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
-                if let Some(ContextValue::String(text)) = error.get(kind) {
-                    error.insert(kind, ContextValue::String(output::without_password(text)));
-                }
-            }
+            unknown::suggest_option(&mut error, &arguments, &parser);
+            hide_passwords(&mut error);
             error.exit()
         }
     };
-    let log = log_filter().unwrap_or_else(|| tracing_subscriber::EnvFilter::new("warn"));
-    let lines = tracing_subscriber::fmt().with_env_filter(log).with_writer(std::io::stderr);
-    lines.with_ansi(console::colors_enabled_stderr()).init();
-    let (matches, gallery) = match options::compose::apply(&table, arguments, matches, gallery) {
-        Ok(completed) => completed,
-        Err(problem) => return exit(Err(problem.into())),
-    };
+
+    start_logging();
+    let (matches, gallery) = options::compose::apply(&parser, arguments, matches, gallery)?;
     let context = Context { registry, gallery, folders: parsed(&matches) };
-    let destinations = Destinations::of(&table, &matches);
-    if let Err(problem) = destinations.check(&context) {
-        return exit(Err(problem.into()));
-    }
+    let destinations = Destinations::of(&parser, &matches);
+    destinations.check(&context)?;
     // A system's server may have a signal handler of its own.
-    if group(first) != OF_SYSTEMS || !destinations.is_empty() {
+    if !is_of_system || !destinations.is_empty() {
         interrupt::handle_signals();
     }
-    let (name, matches) = matches.subcommand().unwrap_or(("lab", &matches));
+    run_subcommand(&matches, &context)
+}
+
+/// Runs the subcommand that `matches` names, or the lab if there is none.
+fn run_subcommand(matches: &ArgMatches, context: &Context) -> CommandResult {
+    let (name, matches) = matches.subcommand().unwrap_or(("lab", matches));
     let (command, _) = find(name).expect("the parser accepts only known commands");
-    exit((command.run)(matches, &context).map_err(|failure| options::with_suggestions(failure, name)))
+    (command.run)(matches, context).map_err(|failure| options::with_suggestions(failure, name))
 }
 
-/// Builds the command-line definition. It uses the executable's name, so that help is correct in a user's own binary.
-fn table(commands: Vec<clap::Command>) -> clap::Command {
-    // Make `file` a hidden option: as a top-level positional argument, it would match a misspelled command.
-    let table = Cli::command().mut_arg("file", |file| file.long("open").hide(true)).subcommands(commands);
-    let path = std::env::args_os().next().map(PathBuf::from).unwrap_or_default();
-    let name = path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
-    if name.is_empty() || name == "rumormill" {
-        return table;
-    }
-    let rename = |command: clap::Command| {
-        let help = command.get_after_help().map(|help| help.to_string().replace("rumormill", &name));
-        match help {
-            Some(help) => command.after_help(help),
-            None => command,
+/// Hides the password of a URL that a usage error quotes.
+fn hide_passwords(error: &mut clap::Error) {
+    for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
+        if let Some(ContextValue::String(text)) = error.get(kind) {
+            error.insert(kind, ContextValue::String(output::without_password(text)));
         }
-    };
-    rename(table.name(name.clone())).mut_subcommands(rename)
+    }
 }
 
+/// Logs to standard error, at the levels of `RUMORMILL_LOG` or else at `warn`.
+fn start_logging() {
+    let requested = std::env::var("RUMORMILL_LOG").ok().and_then(|directives| directives.parse().ok());
+    let filter = requested.unwrap_or_else(|| EnvFilter::new("warn"));
+    tracing_subscriber::fmt()
+        .with_env_filter(filter)
+        .with_writer(std::io::stderr)
+        .with_ansi(console::colors_enabled_stderr())
+        .init();
+}
+
+/// Builds a parser with only the subcommand that `first` names, if it names one. Building all subcommands would
+/// dominate the running time of a short one.
+fn parser_for(first: &str) -> clap::Command {
+    if first == "--version" || first == "-V" {
+        return parser(Vec::new());
+    }
+    match find(first) {
+        Some((_, definition)) => parser(vec![definition]),
+        None => parser(all()),
+    }
+}
+
+/// Builds a parser with these subcommands. The help uses the executable's name, which differs in a user's own binary.
+fn parser(commands: Vec<clap::Command>) -> clap::Command {
+    // Make `file` a hidden option: as a top-level positional argument, it would match a misspelled command.
+    let parser = Cli::command().mut_arg("file", |file| file.long("open").hide(true)).subcommands(commands);
+    let path = std::env::args_os().next().map(PathBuf::from).unwrap_or_default();
+    let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+    if name.is_empty() || name == "rumormill" {
+        return parser;
+    }
+    rename_in_examples(parser.name(name.clone()), &name).mut_subcommands(|command| rename_in_examples(command, &name))
+}
+
+/// Replaces `rumormill` with `program` in the examples at the end of a command's help.
+fn rename_in_examples(command: clap::Command, program: &str) -> clap::Command {
+    let Some(help) = command.get_after_help() else { return command };
+    let help = help.to_string().replace("rumormill", program);
+    command.after_help(help)
+}
+
+/// Removes the temporary files, prints the command's error if it has one, and returns its exit code.
 fn exit(result: CommandResult) -> ExitCode {
-    // If a signal is ending the process, this waits: the command may have failed only because its files are gone.
+    // This blocks while a signal is ending the process: the command may have failed only because its files are gone.
     rumormill_fs::temporary::remove_all(|| {});
     if let Err(Failure::Input(error) | Failure::Run(error)) = &result {
         output::error(error);
@@ -232,9 +278,10 @@ struct CompletionsArgs {
 
 impl Run for CompletionsArgs {
     fn run(self, _: &Context) -> CommandResult {
-        let (mut table, mut script) = (table(all()), Vec::new());
-        let name = table.get_name().to_string();
-        clap_complete::generate(self.shell, &mut table, name, &mut script);
+        let mut parser = parser(all());
+        let name = parser.get_name().to_string();
+        let mut script = Vec::new();
+        clap_complete::generate(self.shell, &mut parser, name, &mut script);
         output::raw(&script);
         Ok(Exit::Success)
     }
@@ -247,16 +294,13 @@ struct PeerArgs;
 
 impl Run for PeerArgs {
     fn run(self, context: &Context) -> CommandResult {
-        context.registry.peer().map(|()| Exit::Success).map_err(Failure::run)
+        run_peer(&context.registry)
     }
 }
 
-/// Reads `RUMORMILL_LOG`. A level for `rumormill_programs` also covers the supervisor, as the manual of 0.1.3 says.
-fn log_filter() -> Option<tracing_subscriber::EnvFilter> {
-    let given = std::env::var("RUMORMILL_LOG").ok()?;
-    let level = given.split(',').find_map(|directive| directive.strip_prefix("rumormill_programs="));
-    let alias = level.map(|level| format!("rumormill_supervisor={level},")).unwrap_or_default();
-    (alias + &given).parse().ok()
+fn run_peer(registry: &Registry) -> CommandResult {
+    registry.peer().map_err(Failure::run)?;
+    Ok(Exit::Success)
 }
 
 #[cfg(test)]
@@ -265,6 +309,6 @@ mod tests {
 
     #[test]
     fn the_command_line_definition_is_consistent() {
-        table(all()).debug_assert();
+        parser(all()).debug_assert();
     }
 }

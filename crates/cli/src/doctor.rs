@@ -1,4 +1,4 @@
-//! `rumormill doctor`: says which ways in work on this machine, and what to do about the others.
+//! `rumormill doctor`: says which [ways of testing](crate::ways_in) work on this machine, and how to enable the others.
 
 use std::env::consts::{ARCH, OS};
 use std::process::Command;
@@ -40,8 +40,28 @@ pub(crate) enum Need {
     Gdb,
 }
 
-/// What is there, or else what is wrong and what to do.
-type Finding = Result<String, String>;
+/// Why a machine does not meet a [`Need`].
+#[derive(Debug, thiserror::Error)]
+enum Unmet {
+    /// The machine has this other architecture or operating system.
+    #[error("this is {0}")]
+    OtherPlatform(&'static str),
+    #[error("{0} was not found")]
+    NotFound(String),
+    #[error("{program} cannot be started ({error})")]
+    CannotStart { program: String, error: std::io::Error },
+    #[error("`{0} --version` fails")]
+    NoVersion(String),
+    #[error("{found} is older than {least}")]
+    TooOld { found: String, least: &'static str },
+    /// Tracing does not work, for this reason.
+    #[error("{0}")]
+    NoTracing(String),
+    #[error("neither docker nor podman is on PATH")]
+    NoContainerEngine,
+    #[error("a search stalls a server's threads only at system calls")]
+    NoProtectionKeys,
+}
 
 impl Need {
     const ALL: [Self; 8] = [
@@ -68,32 +88,39 @@ impl Need {
         }
     }
 
-    fn examine(self) -> Finding {
+    /// Describes what this machine has to meet the need.
+    fn examine(self) -> Result<String, Unmet> {
         match self {
             Self::Architecture if ARCH == "x86_64" => Ok("x86-64".into()),
-            Self::Architecture => Err(format!("this is {ARCH}; unmodified programs need an x86-64 machine")),
-            Self::Kernel => kernel().map_err(|why| format!("{why}; use a machine or a VM with a recent Linux")),
+            Self::Architecture => Err(Unmet::OtherPlatform(ARCH)),
+            Self::Kernel => kernel(),
             Self::Tracing => simulated_linux::tracing(),
-            Self::Python => version_of(&rumormill_supervisor::python::interpreter())
-                .and_then(|found| at_least(found, PYTHON_MIN))
-                .map_err(|why| format!("{why}; install Python, or name an interpreter in RUMORMILL_PYTHON")),
-            Self::Rust => version_of("cargo")
-                .and_then(|found| at_least(found, RUST_MIN))
-                .map_err(|why| format!("{why}; install or update Rust with rustup")),
+            Self::Python => at_least(version_of(&rumormill_supervisor::python::interpreter())?, PYTHON_MIN),
+            Self::Rust => at_least(version_of("cargo")?, RUST_MIN),
             Self::Containers => match version_of("docker").or_else(|_| version_of("podman")) {
                 Ok(found) => Ok(format!("{found} is installed; pull or build your images with it first")),
-                Err(_) => Err("neither docker nor podman is on PATH; install one, or put archives from `docker save` \
-                               in images/ beside the Compose file"
-                    .into()),
+                Err(_) => Err(Unmet::NoContainerEngine),
             },
             Self::ProtectionKeys if simulated_linux::has_protection_keys() => {
                 Ok("a search can stall a server's threads at function calls".into())
             }
-            Self::ProtectionKeys => Err("a search stalls a server's threads only at system calls; for function calls \
-                                         too, use a machine with pku in /proc/cpuinfo"
-                .into()),
-            Self::Gdb => version_of("gdb").map_err(|why| format!("{why}; install it for `rumormill debug --gdb`")),
+            Self::ProtectionKeys => Err(Unmet::NoProtectionKeys),
+            Self::Gdb => version_of("gdb"),
         }
+    }
+
+    /// Says what to do if the need is not met. The error of tracing has its own advice.
+    const fn advice(self) -> Option<&'static str> {
+        Some(match self {
+            Self::Architecture => "unmodified programs need an x86-64 machine",
+            Self::Kernel => "use a machine or a VM with a recent Linux",
+            Self::Tracing => return None,
+            Self::Python => "install Python, or name an interpreter in RUMORMILL_PYTHON",
+            Self::Rust => "install or update Rust with rustup",
+            Self::Containers => "install one, or put archives from `docker save` in images/ beside the Compose file",
+            Self::ProtectionKeys => "for function calls too, use a machine with pku in /proc/cpuinfo",
+            Self::Gdb => "install it for `rumormill debug --gdb`",
+        })
     }
 }
 
@@ -101,8 +128,8 @@ impl Need {
 mod simulated_linux {
     pub(super) use rumormill_supervisor::has_protection_keys;
 
-    pub(super) fn tracing() -> super::Finding {
-        rumormill_supervisor::try_tracing().map_err(|why| format!("a program {why}"))?;
+    pub(super) fn tracing() -> Result<String, super::Unmet> {
+        rumormill_supervisor::try_tracing().map_err(|why| super::Unmet::NoTracing(format!("a program {why}")))?;
         Ok("a process was started under ptrace and seccomp".into())
     }
 }
@@ -113,54 +140,69 @@ mod simulated_linux {
         false
     }
 
-    pub(super) fn tracing() -> super::Finding {
-        Err("it needs Linux on x86-64".into())
+    pub(super) fn tracing() -> Result<String, super::Unmet> {
+        Err(super::Unmet::NoTracing("it needs Linux on x86-64".into()))
     }
 }
 
-fn kernel() -> Finding {
+fn kernel() -> Result<String, Unmet> {
     if OS != "linux" {
-        return Err(format!("this is {OS}"));
+        return Err(Unmet::OtherPlatform(OS));
     }
     at_least(format!("Linux {}", rustix::system::uname().release().to_string_lossy()), LINUX_MIN)
 }
 
 /// Returns the first line that a program prints for `--version`.
-fn version_of(program: &str) -> Finding {
-    let printed = Command::new(program).arg("--version").output().map_err(|error| match error.kind() {
-        std::io::ErrorKind::NotFound => format!("{program} was not found"),
-        _ => format!("{program} cannot be started ({error})"),
-    })?;
-    let text = String::from_utf8_lossy(&printed.stdout);
-    let line = text.lines().next().filter(|_| printed.status.success());
-    line.map(String::from).ok_or_else(|| format!("`{program} --version` fails"))
-}
-
-/// Compares the first two numbers of a text such as `Python 3.11.7` with a version.
-fn at_least(found: String, least: &str) -> Finding {
-    let numbers = |text: &str| -> Vec<u32> {
-        text.split(|letter: char| !letter.is_ascii_digit()).filter_map(|digits| digits.parse().ok()).take(2).collect()
+fn version_of(program: &str) -> Result<String, Unmet> {
+    let printed = match Command::new(program).arg("--version").output() {
+        Ok(printed) => printed,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Err(Unmet::NotFound(program.into())),
+        Err(error) => return Err(Unmet::CannotStart { program: program.into(), error }),
     };
-    if numbers(&found) >= numbers(least) { Ok(found) } else { Err(format!("{found} is older than {least}")) }
+    match String::from_utf8_lossy(&printed.stdout).lines().next() {
+        Some(line) if printed.status.success() => Ok(line.into()),
+        _ => Err(Unmet::NoVersion(program.into())),
+    }
 }
 
+/// Returns `found`, a text such as `Python 3.11.7`, unless its version is older than `least`.
+fn at_least(found: String, least: &'static str) -> Result<String, Unmet> {
+    if major_and_minor(&found) < major_and_minor(least) {
+        return Err(Unmet::TooOld { found, least });
+    }
+    Ok(found)
+}
+
+/// Returns the first two numbers in a text.
+fn major_and_minor(text: &str) -> Vec<u32> {
+    text.split(|letter: char| !letter.is_ascii_digit()).filter_map(|digits| digits.parse().ok()).take(2).collect()
+}
+
+/// The result of examining one [`Need`].
 #[derive(Serialize)]
 struct Check {
     name: &'static str,
     ok: bool,
-    /// Whether every way in works without it.
+    /// Whether every way of testing works even if this check fails.
     optional: bool,
     text: String,
 }
 
 impl Check {
     fn of(need: Need) -> Self {
-        let finding = need.examine();
+        let examined = need.examine();
+        let ok = examined.is_ok();
+        let text = match (examined, need.advice()) {
+            (Ok(found), _) => found,
+            (Err(why), Some(advice)) => format!("{why}; {advice}"),
+            (Err(why), None) => why.to_string(),
+        };
         let optional = WAYS_IN.iter().all(|way| !way.needs.contains(&need));
-        Self { name: need.name(), ok: finding.is_ok(), optional, text: finding.unwrap_or_else(|why| why) }
+        Self { name: need.name(), ok, optional, text }
     }
 }
 
+/// Whether one way of testing works on this machine.
 #[derive(Serialize)]
 struct Verdict {
     subject: &'static str,

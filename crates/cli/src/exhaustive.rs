@@ -1,9 +1,11 @@
 //! `rumormill explore --exhaustive`: checks every execution of a small case.
 
+use std::path::PathBuf;
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use rumormill_run::{Exhausted, Order, Search, Workbench, available_memory_bytes};
-use rumormill_sim::search::{Budgets, Exhaustive, Progress, TIME_BUDGET};
+use rumormill_sim::search::{Budgets, Exhaustive, Progress, TIME_BUDGET, Verdict};
 use serde_json::json;
 
 use super::bar::Bar;
@@ -29,20 +31,72 @@ pub(crate) struct ExhaustiveArgs {
     memory_limit: Option<u64>,
 }
 
+/// The numbers of peers that are interchangeable.
 #[derive(Clone)]
 struct Group(Vec<u32>);
 
-fn group(text: &str) -> Result<Group, String> {
-    let numbers = text.split(',').map(|number| number.trim().parse());
-    numbers.collect::<Result<_, _>>().map(Group).map_err(|_| "write peer numbers with commas, as in 2,3,4".into())
+fn group(text: &str) -> Result<Group, &'static str> {
+    let mut peers = Vec::new();
+    for number in text.split(',') {
+        peers.push(number.trim().parse().map_err(|_| "write peer numbers with commas, as in 2,3,4")?);
+    }
+    Ok(Group(peers))
+}
+
+/// The progress bar of a check, which goes through ever larger budgets.
+struct CheckBar {
+    bar: Bar,
+    time_budget: Option<Duration>,
+    stage: Mutex<Stage>,
+}
+
+/// The part of a check with one set of budgets.
+struct Stage {
+    budgets: Budgets,
+    began: Instant,
+}
+
+impl CheckBar {
+    fn new(time_budget: Option<Duration>) -> Self {
+        let stage = Stage { budgets: Budgets::default(), began: Instant::now() };
+        Self { bar: Bar::new(), time_budget, stage: Mutex::new(stage) }
+    }
+
+    /// Shows `progress`, unless another thread is just updating the bar.
+    fn show(&self, progress: Progress<'_>) {
+        let Progress::Exhausting { budgets, states, depth } = progress else { return };
+        let Ok(mut stage) = self.stage.try_lock() else { return };
+        if stage.budgets != budgets {
+            *stage = Stage { budgets, began: Instant::now() };
+        }
+        let message = || {
+            let rate = output::count((states as f64 / stage.began.elapsed().as_secs_f64().max(0.01)) as u64);
+            format!("{budgets}: {} states, {rate} a second, depth {depth}", output::count(states))
+        };
+        match self.time_budget {
+            Some(budget) => self.bar.set_by_time(budget, message),
+            None => self.bar.set_words(message),
+        }
+    }
+
+    fn clear(&self) {
+        self.bar.clear();
+    }
 }
 
 impl ExhaustiveArgs {
-    fn configure<'a>(&self, check: Exhaustive<'a>) -> Exhaustive<'a> {
-        let limit = self.memory_limit.or(available_memory_bytes().map(|bytes| bytes / 2));
-        let check = limit.into_iter().fold(check, Exhaustive::memory_limit);
-        let check = self.budgets.into_iter().fold(check, Exhaustive::budgets);
-        self.symmetry.iter().map(|group| group.0.clone()).fold(check, Exhaustive::symmetry)
+    /// Applies the options to a check.
+    fn configure<'a>(&self, mut check: Exhaustive<'a>) -> Exhaustive<'a> {
+        if let Some(limit) = self.memory_limit.or(available_memory_bytes().map(|bytes| bytes / 2)) {
+            check = check.memory_limit(limit);
+        }
+        if let Some(budgets) = self.budgets {
+            check = check.budgets(budgets);
+        }
+        for Group(peers) in &self.symmetry {
+            check = check.symmetry(peers.clone());
+        }
+        check
     }
 
     pub(crate) fn run(
@@ -53,42 +107,29 @@ impl ExhaustiveArgs {
         json: JsonArgs,
         shows_steps: bool,
     ) -> CommandResult {
-        let (interrupt, bar) = (Interrupt::listen(), Bar::new());
-        let began = std::sync::Mutex::new((Budgets::default(), Instant::now()));
-        let progress = |progress: Progress<'_>| {
-            let (Progress::Exhausting { budgets, states, depth }, Ok(mut began)) = (progress, began.try_lock()) else {
-                return;
-            };
-            *began = (budgets, if began.0 == budgets { began.1 } else { Instant::now() });
-            let words = || {
-                let rate = output::count((states as f64 / began.1.elapsed().as_secs_f64().max(0.01)) as u64);
-                format!("{budgets}: {} states, {rate} a second, depth {depth}", output::count(states))
-            };
-            match time_budget.or(self.budgets.is_none().then_some(TIME_BUDGET)) {
-                Some(budget) => bar.set_by_time(budget, words),
-                None => bar.set_words(words),
-            }
-        };
+        let interrupt = Interrupt::listen();
+        // A check of given budgets runs until it is done. Any other needs a time at which to stop raising them.
+        let default_time = if self.budgets.is_some() { None } else { Some(TIME_BUDGET) };
+        let bar = CheckBar::new(time_budget.or(default_time));
+        let progress = |progress: Progress<'_>| bar.show(progress);
         let result =
             workbench.exhaust(order, (search, time_budget), |check| self.configure(check), progress, interrupt.flag());
         bar.clear();
         let Exhausted { mut verdict, saved, unsaved, .. } = result?;
-        let text = verdict.to_string();
         if json.json {
-            let explanation = verdict.counterexample.take().map(|found| found.explanation);
-            let (file, test) = saved.unzip();
-            let mut document = json!(verdict);
-            document["counterexample"] =
-                json!(explanation.map(|it| json!({ "file": file, "test": test, "explanation": it })));
-            document["text"] = text.into();
-            output::json(&document);
+            print_json(&mut verdict, saved);
         } else {
-            let steps = verdict.counterexample.iter().filter(|_| shows_steps);
-            steps.for_each(|found| output::line(&(found.explanation.join("\n") + "\n")));
-            text.lines().for_each(output::line);
-            saved.iter().for_each(|(file, test)| next::print(&next::of_saved(file, test)));
+            if shows_steps && let Some(counterexample) = &verdict.counterexample {
+                output::line(&(counterexample.explanation.join("\n") + "\n"));
+            }
+            output::lines(verdict.to_string().lines());
+            if let Some((file, test)) = &saved {
+                next::print(&next::of_saved(file, test));
+            }
         }
-        unsaved.iter().for_each(|problem| print_unsaved(problem));
+        if let Some(problem) = &unsaved {
+            print_unsaved(problem);
+        }
         Ok(match verdict.violation {
             Some(_) => Exit::Failed,
             None if verdict.is_cancelled => Exit::Interrupted,
@@ -96,4 +137,20 @@ impl ExhaustiveArgs {
             None => INCONCLUSIVE,
         })
     }
+}
+
+/// Prints the verdict as JSON. `saved` is the file of its counterexample, and the line of code that replays that.
+fn print_json(verdict: &mut Verdict, saved: Option<(PathBuf, String)>) {
+    let text = verdict.to_string();
+    let counterexample = verdict.counterexample.take();
+    let mut document = json!(verdict);
+    document["counterexample"] = match counterexample {
+        Some(counterexample) => {
+            let (file, test) = saved.unzip();
+            json!({ "file": file, "test": test, "explanation": counterexample.explanation })
+        }
+        None => serde_json::Value::Null,
+    };
+    document["text"] = text.into();
+    output::json(&document);
 }

@@ -1,14 +1,14 @@
 //! Lines of progress for a log, which cannot show a bar. CI services end a job that is silent for long.
 
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::output;
 
 const INTERVAL: Duration = Duration::from_secs(50);
 
-/// What the latest bar would have said, while a heartbeat is there to print it.
+/// The latest progress message. `None` until a heartbeat starts, so that no message is built in vain.
 static LATEST: Mutex<Option<String>> = Mutex::new(None);
 
 /// Prints a line at each interval until it is dropped, also while a single run takes longer than that.
@@ -17,15 +17,18 @@ pub(crate) struct Heartbeat {
 }
 
 impl Heartbeat {
-    /// Starts one, unless standard error is a terminal.
+    /// Starts a heartbeat, unless standard error is a terminal and can show a bar.
     pub(crate) fn start() -> Option<Self> {
-        (!console::user_attended_stderr()).then(|| Self::every(INTERVAL, output::note))
+        if console::user_attended_stderr() {
+            return None;
+        }
+        Some(Self::every(INTERVAL, output::note))
     }
 
     fn every(interval: Duration, print: impl Fn(&str) + Send + 'static) -> Self {
-        let latest = || LATEST.lock().unwrap_or_else(PoisonError::into_inner);
         *latest() = Some("starting".into());
-        let (began, (stop, stopped)) = (Instant::now(), mpsc::channel());
+        let began = Instant::now();
+        let (stop, stopped) = mpsc::channel();
         std::thread::spawn(move || {
             while stopped.recv_timeout(interval) == Err(RecvTimeoutError::Timeout) {
                 let elapsed = humantime::format_duration(Duration::from_secs(began.elapsed().as_secs()));
@@ -37,7 +40,11 @@ impl Heartbeat {
     }
 }
 
-/// Sets what the next line says. A thread that would have to wait for another leaves that to it.
+fn latest() -> MutexGuard<'static, Option<String>> {
+    LATEST.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Sets the message of the next line. Never blocks: the update is skipped while another thread holds the lock.
 pub(crate) fn say(words: impl FnOnce() -> String) {
     if let Ok(mut latest) = LATEST.try_lock()
         && let Some(latest) = &mut *latest

@@ -12,11 +12,70 @@ use serde_json::{Value, json};
 
 use crate::{CommandResult, Exit, Failure, output};
 
-const INVALID: u8 = 1;
-const BAD_INPUT: u8 = 2;
-const UNDECIDED: u8 = 3;
+/// The result of checking a history. Of several, the greatest decides the exit code.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Verdict {
+    Valid,
+    Undecided,
+    /// The history could not be read, or does not fit the model.
+    Refused,
+    Invalid,
+}
 
-/// How many operations decide which models are suggested.
+impl Verdict {
+    fn exit(self) -> Exit {
+        match self {
+            Self::Valid => Exit::Success,
+            Self::Invalid => Exit::Failed,
+            Self::Refused => Exit::Code(2),
+            Self::Undecided => crate::exit::INCONCLUSIVE,
+        }
+    }
+
+    /// Returns the value of the field `valid` in JSON.
+    fn is_valid(self) -> Option<bool> {
+        match self {
+            Self::Valid => Some(true),
+            Self::Invalid => Some(false),
+            Self::Undecided | Self::Refused => None,
+        }
+    }
+}
+
+/// A history that has been checked.
+struct Checked {
+    history: History,
+    analysis: Analysis,
+    /// The file of the timeline, if one was written.
+    timeline: Option<PathBuf>,
+}
+
+impl Checked {
+    fn verdict(&self) -> Verdict {
+        match self.analysis.is_valid() {
+            Some(true) => Verdict::Valid,
+            Some(false) => Verdict::Invalid,
+            None => Verdict::Undecided,
+        }
+    }
+
+    /// Returns the report for `--json`. `file` is where the history was read from.
+    fn document(&self, file: &Path) -> Value {
+        let mut document = json!(self.analysis);
+        document["valid"] = json!(self.analysis.is_valid());
+        document["timeline"] = json!(self.timeline);
+        document["file"] = json!(file.to_string_lossy());
+        document["events"] = json!(self.history.event_counts());
+        add_witnesses(&mut document, &self.history, &self.analysis);
+        document
+    }
+
+    fn show(&self) {
+        show(&self.history, &self.analysis, self.timeline.as_deref());
+    }
+}
+
+/// The number of operations from which the fitting models are guessed.
 const SAMPLE_OPERATIONS: usize = 200;
 
 /// The options for histories.
@@ -69,11 +128,16 @@ pub(crate) struct HistoryArgs {
 
 /// Returns a parser that accepts the names in `all` and lists them in the help.
 pub(crate) fn named<T: Copy + Send + Sync>(all: &'static [(&'static str, T)]) -> impl TypedValueParser<Value = T> {
-    let value = |name: String| all.iter().find(|(known, _)| *known == name).map(|(_, value)| *value).ok_or("unknown");
-    PossibleValuesParser::new(all.iter().map(|(name, _)| *name)).try_map(value)
+    PossibleValuesParser::new(all.iter().map(|(name, _)| *name)).try_map(|name: String| {
+        match all.iter().find(|(known, _)| *known == name) {
+            Some((_, value)) => Ok(*value),
+            None => Err("unknown"),
+        }
+    })
 }
 
 impl HistoryArgs {
+    /// Builds the checker that the options describe. Fails if an option contradicts the model.
     fn checker(&self) -> anyhow::Result<Checker> {
         let model = self.model.unwrap_or(Model::CasRegister);
         let takes_initial = !matches!(
@@ -97,10 +161,12 @@ impl HistoryArgs {
         ensure!(!self.exactly_once || model == Model::Queue, "--exactly-once is for queue");
         let mut checker = Checker::new(model);
         checker.is_exactly_once = self.exactly_once;
-        (checker.is_independent, checker.total) = (self.independent, self.total_amount);
+        checker.is_independent = self.independent;
+        checker.total = self.total_amount;
         checker.allows_negative_balances = self.allow_negative_balances;
         checker.initial = self.initial.clone().unwrap_or_default();
-        (checker.has_linearizable_keys, checker.has_sequential_keys) = (self.linearizable_keys, self.sequential_keys);
+        checker.has_linearizable_keys = self.linearizable_keys;
+        checker.has_sequential_keys = self.sequential_keys;
         checker.has_wfr_keys = self.wfr_keys.unwrap_or(true);
         checker.limit_scale = self.scale_limits.unwrap_or(1).into();
         if !self.consistency_models.is_empty() {
@@ -110,73 +176,98 @@ impl HistoryArgs {
     }
 }
 
+/// Checks the histories in `paths`, and prints their verdicts.
 pub(crate) fn check(args: &HistoryArgs, paths: &[String], is_json: bool) -> CommandResult {
     let checker = args.checker().map_err(Failure::Input)?;
-    let code = match paths {
-        [file] if !Path::new(file).is_dir() => {
-            let (history, code, document) =
-                check_file(args, is_json, &checker, file.as_ref(), &timeline_name(file.as_ref()))
-                    .with_context(|| file.clone())
-                    .map_err(Failure::Input)?;
-            document.iter().for_each(output::json);
-            // Skip the destructor: freeing millions of values would take a large share of the running time.
-            std::mem::forget(history);
-            code
-        }
-        _ => check_all(args, paths, is_json, &checker).map_err(Failure::Input)?,
+    let verdict = match paths {
+        [file] if !Path::new(file).is_dir() => check_one(args, Path::new(file), is_json, &checker),
+        _ => check_all(args, paths, is_json, &checker),
     };
-    Ok(match code {
-        0 => Exit::Success,
-        INVALID => Exit::Failed,
-        code => Exit::Code(code),
-    })
+    Ok(verdict.map_err(Failure::Input)?.exit())
 }
 
-/// Checks several histories, continuing past unreadable ones. Returns the exit code.
-fn check_all(args: &HistoryArgs, paths: &[String], is_json: bool, checker: &Checker) -> anyhow::Result<u8> {
-    let files = paths.iter().map(|path| files::find(path.as_ref())).collect::<Result<Vec<_>, _>>()?.concat();
+fn check_one(args: &HistoryArgs, file: &Path, is_json: bool, checker: &Checker) -> anyhow::Result<Verdict> {
+    let checked = check_file(args, checker, file, &timeline_name(file)).with_context(|| file.display().to_string())?;
+    if is_json {
+        output::json(&checked.document(file));
+    } else {
+        checked.show();
+    }
+    let verdict = checked.verdict();
+    // Skip the destructor: freeing millions of values would take a large share of the running time.
+    std::mem::forget(checked);
+    Ok(verdict)
+}
+
+/// Checks several histories, continuing past unreadable ones. Returns the worst verdict.
+fn check_all(args: &HistoryArgs, paths: &[String], is_json: bool, checker: &Checker) -> anyhow::Result<Verdict> {
+    let mut files = Vec::new();
+    for path in paths {
+        files.extend(files::find(path.as_ref())?);
+    }
     let count = files.len();
     ensure!(count == 1 || args.html.is_none(), "--html names the timeline of one history, but there are {count}");
-    let (mut counts, mut documents, mut names) = ([0; 4], Vec::new(), BTreeSet::new());
-    for file in &files {
-        // Every Jepsen test uses the same file names, so prefix the timeline's name with the test's folder name.
-        let folder = file.parent().and_then(Path::file_name).map(|name| format!("{}-", name.display()));
-        let mut name = folder.unwrap_or_default() + &timeline_name(file);
-        if !names.insert(name.clone()) {
-            name = format!("{name}-{}", documents.len() + 1);
-        }
+
+    let mut verdicts = Vec::new();
+    let mut documents = Vec::new();
+    for (file, name) in files.iter().zip(distinct_timeline_names(&files)) {
         if !is_json {
             output::line(&output::strong(&file.display().to_string()));
         }
-        let (code, document) = match check_file(args, is_json, checker, file, &name) {
-            Ok((_, code, document)) => (code, document),
+        match check_file(args, checker, file, &name) {
+            Ok(checked) => {
+                verdicts.push(checked.verdict());
+                if is_json {
+                    documents.push(checked.document(file));
+                } else {
+                    checked.show();
+                }
+            }
             Err(error) => {
                 output::note(&format!("error: {}: {error:#}", file.display()));
-                (
-                    BAD_INPUT,
-                    Some(json!({ "file": file.to_string_lossy(), "valid": null, "error": format!("{error:#}") })),
-                )
+                verdicts.push(Verdict::Refused);
+                documents.push(json!({ "file": file.to_string_lossy(), "valid": null, "error": format!("{error:#}") }));
             }
-        };
-        counts[usize::from(code)] += 1;
-        documents.push(document);
+        }
     }
-    let code = [INVALID, BAD_INPUT, UNDECIDED].into_iter().find(|&code| counts[usize::from(code)] > 0).unwrap_or(0);
+
+    let worst = verdicts.iter().copied().max().unwrap_or(Verdict::Valid);
     if is_json {
-        output::json(&json!({ "valid": (code <= INVALID).then_some(code == 0), "histories": documents }));
+        output::json(&json!({ "valid": worst.is_valid(), "histories": documents }));
     } else {
-        let [valid, invalid, refused, undecided] = counts;
+        let [valid, invalid, undecided, refused] =
+            [Verdict::Valid, Verdict::Invalid, Verdict::Undecided, Verdict::Refused]
+                .map(|wanted| verdicts.iter().filter(|&&verdict| verdict == wanted).count());
         output::line(&format!("histories: {valid} valid, {invalid} invalid, {undecided} undecided, {refused} refused"));
     }
-    Ok(code)
+    Ok(worst)
+}
+
+/// Names a timeline for each file. Every Jepsen test uses the same file names, so a name begins with the test's folder,
+/// and ends with the file's position if it would still repeat.
+fn distinct_timeline_names(files: &[PathBuf]) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    let mut names = Vec::new();
+    for (index, file) in files.iter().enumerate() {
+        let name = match file.parent().and_then(Path::file_name) {
+            Some(folder) => format!("{}-{}", folder.display(), timeline_name(file)),
+            None => timeline_name(file),
+        };
+        names.push(if seen.insert(name.clone()) { name } else { format!("{name}-{}", index + 1) });
+    }
+    names
 }
 
 /// Returns the error for a history that is given without a model.
 pub(crate) fn lack_of_model(file: &str) -> Failure {
-    let history = Path::new(file).is_file().then(|| files::read(file.as_ref(), None, 1).ok()).flatten();
-    let advice = match history.as_ref().and_then(|history| fitting_models(history, None)) {
-        Some(models) => format!("Its operations fit {models}"),
-        None => format!("The models are {}", Vec::from_iter(Model::NAMED.iter().map(|(name, _)| *name)).join(", ")),
+    let advice = if Path::new(file).is_file()
+        && let Ok(history) = files::read(file.as_ref(), None, 1)
+        && let Some(models) = fitting_models(&history, None)
+    {
+        format!("Its operations fit {models}")
+    } else {
+        let names: Vec<&str> = Model::NAMED.iter().map(|(name, _)| *name).collect();
+        format!("The models are {}", names.join(", "))
     };
     Failure::input(anyhow!("{file} looks like a history; name its model with --model. {advice}"))
 }
@@ -184,30 +275,35 @@ pub(crate) fn lack_of_model(file: &str) -> Failure {
 /// Names the models that can read the first operations of a history, unless the chosen one can.
 fn fitting_models(history: &History, chosen: Option<Model>) -> Option<String> {
     let mut sample = History::default();
-    for operation in history.operations.iter().filter(|it| it.outcome == Outcome::Ok).take(SAMPLE_OPERATIONS) {
-        // One after another, so that no model needs a search.
+    let succeeded = history.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
+    // The sample's operations do not overlap, so that no model needs a search to check them.
+    for operation in succeeded.take(SAMPLE_OPERATIONS) {
         sample.invoke(0, &operation.f, operation.argument.clone(), 0).key.clone_from(&operation.key);
         sample.complete(0, Outcome::Ok, operation.result.clone(), 0);
     }
-    sample.operations.first()?;
-    let fits = |model| Checker::new(model).check(&sample).is_ok();
-    let fitting = Model::NAMED.iter().filter(|(_, model)| fits(*model));
+    if sample.operations.is_empty() || chosen.is_some_and(|model| can_read(model, &sample)) {
+        return None;
+    }
+    let fitting = Model::NAMED.iter().filter(|(_, model)| can_read(*model, &sample));
     let options: Vec<String> = fitting.map(|(name, _)| format!("--model {name}")).collect();
-    (!options.is_empty() && !chosen.is_some_and(fits)).then(|| options.join(" or "))
+    if options.is_empty() { None } else { Some(options.join(" or ")) }
 }
 
+/// Whether `model` has all the operations of `history`. The history need not be valid.
+fn can_read(model: Model, history: &History) -> bool {
+    Checker::new(model).check(history).is_ok()
+}
+
+/// Returns the `NAME` in `NAME-timeline.html` for a history's file, which is `-` for standard input.
 fn timeline_name(file: &Path) -> String {
-    file.file_stem().filter(|stem| *stem != "-").map_or("history".into(), |stem| stem.display().to_string())
+    match file.file_stem() {
+        Some(stem) if stem != "-" => stem.display().to_string(),
+        _ => "history".into(),
+    }
 }
 
-/// Checks one file, and returns its history and exit code. The report is returned if `is_json`, and printed otherwise.
-fn check_file(
-    args: &HistoryArgs,
-    is_json: bool,
-    checker: &Checker,
-    file: &Path,
-    name: &str,
-) -> anyhow::Result<(History, u8, Option<Value>)> {
+/// Reads and checks one file, and writes the timeline of its anomalies, by default to `{name}-timeline.html`.
+fn check_file(args: &HistoryArgs, checker: &Checker, file: &Path, name: &str) -> anyhow::Result<Checked> {
     let page = args.html.clone().unwrap_or_else(|| format!("{name}-timeline.html").into());
     crate::destinations::refuse_if_same(&page.to_string_lossy(), &page, file)?;
     let history = files::read(file, args.order, checker.limit_scale as u64)?;
@@ -215,24 +311,16 @@ fn check_file(
         Some(models) => anyhow!("{error}; the operations fit {models}"),
         None => error.into(),
     })?;
-    let page = write_timeline(page, &file.to_string_lossy(), &history, &analysis);
-    let document = is_json.then(|| {
-        let mut document = json!(analysis);
-        (document["valid"], document["timeline"]) = (json!(analysis.is_valid()), json!(page));
-        (document["file"], document["events"]) = (json!(file.to_string_lossy()), json!(history.event_counts()));
-        add_witnesses(&mut document, &history, &analysis);
-        document
-    });
-    if document.is_none() {
-        show(&history, &analysis, page.as_deref());
-    }
-    let code = analysis.is_valid().map_or(UNDECIDED, |is_valid| if is_valid { 0 } else { INVALID });
-    Ok((history, code, document))
+    let timeline = write_timeline(page, &file.to_string_lossy(), &history, &analysis);
+    Ok(Checked { history, analysis, timeline })
 }
 
 /// Summarizes how many events were read, used and ignored, if the history came from a file.
-fn account(history: &History) -> Option<String> {
-    let events = Some(history.event_counts()).filter(|events| events.read > 0)?;
+fn describe_counts(history: &History) -> Option<String> {
+    let events = history.event_counts();
+    if events.read == 0 {
+        return None;
+    }
     let [ok, fail, info] = [Outcome::Ok, Outcome::Fail, Outcome::Info]
         .map(|outcome| history.operations.iter().filter(|operation| operation.outcome == outcome).count());
     let why = if events.ignored > 0 { " (nemesis)" } else { "" };
@@ -248,9 +336,13 @@ fn account(history: &History) -> Option<String> {
 
 /// Writes the timeline if there is a witness, and returns its path. A write error only prints a note.
 pub(crate) fn write_timeline(path: PathBuf, title: &str, history: &History, analysis: &Analysis) -> Option<PathBuf> {
-    analysis.anomalies.iter().find(|anomaly| !anomaly.operations.is_empty())?;
-    let written = rumormill_fs::replace(&path, timeline(title, history, analysis));
-    written.inspect_err(|error| output::note(&format!("cannot write {}: {error}", path.display()))).ok()?;
+    if analysis.anomalies.iter().all(|anomaly| anomaly.operations.is_empty()) {
+        return None;
+    }
+    if let Err(error) = rumormill_fs::replace(&path, timeline(title, history, analysis)) {
+        output::note(&format!("cannot write {}: {error}", path.display()));
+        return None;
+    }
     Some(path)
 }
 
@@ -264,13 +356,12 @@ pub(crate) fn add_witnesses(document: &mut Value, history: &History, analysis: &
 
 /// Prints the anomalies and the verdict.
 pub(crate) fn show(history: &History, analysis: &Analysis, timeline: Option<&Path>) {
-    analysis
-        .explain(history)
-        .iter()
-        .chain(&account(history))
-        .chain(&analysis.notes)
-        .for_each(|line| output::line(line));
-    timeline.iter().for_each(|path| output::line(&format!("timeline: {}", path.display())));
+    output::lines(analysis.explain(history));
+    output::lines(describe_counts(history));
+    output::lines(&analysis.notes);
+    if let Some(path) = timeline {
+        output::line(&format!("timeline: {}", path.display()));
+    }
     let operations = output::plural(history.operations.len() as u64, "operation");
     output::line(&match (analysis.is_valid(), &analysis.undecided) {
         (None, Some(why)) => format!("{}: {why}", console::style("undecided").yellow().bold()),

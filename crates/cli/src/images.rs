@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::{CommandResult, Context, Exit, Failure, JsonArgs, Run, output};
 
-/// `sha256:` and the twelve digits that Docker shows.
+/// The length of a shortened digest: `sha256:` and the twelve digits that Docker shows.
 const SHORT_DIGEST: usize = 19;
 
 /// List the unpacked container images, or clear their cache
@@ -27,30 +27,36 @@ pub(crate) struct ImagesArgs {
 
 impl Run for ImagesArgs {
     fn run(self, _: &Context) -> CommandResult {
-        let action = if self.clear { clear } else { list };
-        let done = Cache::of_user().and_then(|cache| action(&cache, self.json.json));
-        done.map(|()| Exit::Success).map_err(|why| Failure::Run(anyhow!(why)))
+        let cache = Cache::of_user().map_err(cache_failure)?;
+        if self.clear { clear(&cache, self.json.json) } else { list(&cache, self.json.json) }
     }
 }
 
-fn clear(cache: &Cache, as_json: bool) -> Result<(), String> {
-    let freed = cache.clear()?;
+fn cache_failure(why: impl std::fmt::Display) -> Failure {
+    Failure::Run(anyhow!("{why}"))
+}
+
+fn clear(cache: &Cache, as_json: bool) -> CommandResult {
+    let freed = cache.clear().map_err(cache_failure)?;
     let folder = cache.folder().to_string_lossy();
     if as_json {
         output::json(&json!({ "cache": folder, "freed_bytes": freed }));
     } else {
         output::line(&format!("freed {} in {folder}", output::bytes(freed)));
     }
-    Ok(())
+    Ok(Exit::Success)
 }
 
-fn list(cache: &Cache, as_json: bool) -> Result<(), String> {
-    let images = cache.list()?;
+fn document(image: &Cached) -> serde_json::Value {
+    json!({ "digest": image.digest, "names": image.names, "bytes": image.bytes })
+}
+
+fn list(cache: &Cache, as_json: bool) -> CommandResult {
+    let images = cache.list().map_err(cache_failure)?;
     let folder = cache.folder().to_string_lossy();
     if as_json {
-        let document = |image: &Cached| json!({ "digest": image.digest, "names": image.names, "bytes": image.bytes });
         output::json(&json!({ "cache": folder, "images": images.iter().map(document).collect::<Vec<_>>() }));
-        return Ok(());
+        return Ok(Exit::Success);
     }
     if !images.is_empty() {
         let mut table = output::table(&["image", "digest", "size"], &[2]);
@@ -60,5 +66,5 @@ fn list(cache: &Cache, as_json: bool) -> Result<(), String> {
         output::print(&table);
     }
     output::line(&format!("{} in {folder}", output::plural(images.len() as u64, "image")));
-    Ok(())
+    Ok(Exit::Success)
 }

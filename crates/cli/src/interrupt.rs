@@ -10,10 +10,11 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 
 type Stop = Box<dyn Fn() + Send>;
 
-/// `timeout` sends its `SIGTERM` to the command, and then to its process group. Within this time, those are one request.
-const ECHO: Duration = Duration::from_secs(1);
+/// The time within which a second `SIGTERM` counts as the same request. `timeout` sends one to the command, and then
+/// another to its process group.
+const REPEAT_WINDOW: Duration = Duration::from_secs(1);
 
-/// The one that receives the signals.
+/// The [`Interrupt`] that receives the signals, once a command listens.
 static LISTENER: OnceLock<Interrupt> = OnceLock::new();
 
 static IS_CTRL_C_FOR_CHILD: AtomicBool = AtomicBool::new(false);
@@ -48,7 +49,7 @@ impl Interrupt {
         self.requested.load(Ordering::SeqCst)
     }
 
-    /// Returns when that was.
+    /// Returns when the user requested a stop.
     pub(crate) fn asked_at(&self) -> Option<&Instant> {
         self.asked_at.get()
     }
@@ -64,7 +65,7 @@ pub(crate) fn leave_ctrl_c_to_child() {
     IS_CTRL_C_FOR_CHILD.store(true, Ordering::SeqCst);
 }
 
-/// Makes sure that a signal leaves no temporary files.
+/// Starts the thread that handles signals, if it is not running yet, so that a signal leaves no temporary files.
 pub(crate) fn handle_signals() {
     static STARTED: Once = Once::new();
     STARTED.call_once(|| {
@@ -106,28 +107,31 @@ async fn next(signal: &mut Option<Signal>) {
     }
 }
 
+/// Whether this process was started with the signal ignored.
 fn is_ignored(kind: SignalKind) -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
-    mask.is_some_and(|mask| mask & (1 << (kind.as_raw_value() - 1)) != 0)
+    let Some(mask) = status.lines().find_map(|line| line.strip_prefix("SigIgn:")) else { return false };
+    u64::from_str_radix(mask.trim(), 16).is_ok_and(|mask| mask & (1 << (kind.as_raw_value() - 1)) != 0)
 }
 
+/// Handles a signal: the first one asks a listening command to stop, and any other ends the process.
 fn stop_or_exit(kind: SignalKind) {
-    let code = match LISTENER.get() {
-        Some(listener) if !listener.requested.swap(true, Ordering::SeqCst) => {
-            listener.asked_at.get_or_init(Instant::now);
-            for stop in listener.stops.lock().unwrap_or_else(PoisonError::into_inner).iter() {
-                stop();
-            }
-            return;
+    let Some(listener) = LISTENER.get() else { clean_up_and_exit(128 + kind.as_raw_value()) };
+    let is_first = !listener.requested.swap(true, Ordering::SeqCst);
+    if is_first {
+        listener.asked_at.get_or_init(Instant::now);
+        for stop in listener.stops.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+            stop();
         }
-        Some(listener)
-            if kind == SignalKind::terminate() && listener.asked_at().is_some_and(|at| at.elapsed() < ECHO) =>
-        {
-            return;
-        }
-        Some(_) => 130,
-        None => 128 + kind.as_raw_value(),
-    };
-    rumormill_fs::temporary::remove_all(|| std::process::exit(code));
+        return;
+    }
+    let is_repeat =
+        kind == SignalKind::terminate() && listener.asked_at().is_some_and(|at| at.elapsed() < REPEAT_WINDOW);
+    if !is_repeat {
+        clean_up_and_exit(130);
+    }
+}
+
+fn clean_up_and_exit(code: i32) -> ! {
+    rumormill_fs::temporary::remove_all(|| std::process::exit(code))
 }

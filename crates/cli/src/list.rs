@@ -1,7 +1,7 @@
 //! `rumormill list`: lists the experiments, including those that fail to load.
 
 use comfy_table::Cell;
-use rumormill_experiment::Entry;
+use rumormill_experiment::{Entry, Experiment};
 use serde_json::{Value as Json, json};
 
 use super::{CommandResult, Context, Exit, JsonArgs, Run, output};
@@ -28,16 +28,7 @@ impl Run for ListArgs {
         let mut table = output::table(&["experiment", "title", "modes", "options"], &[]);
         for entry in &entries {
             if let Ok(experiment) = &entry.experiment {
-                let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();
-                let options: Vec<_> =
-                    experiment.parameters.iter().map(|one| format!("--{}", one.name.replace('_', "-"))).collect();
-                let words = [
-                    rumormill_core::escape::terminal(&experiment.title).to_string(),
-                    modes.join(", "),
-                    options.join(" "),
-                ]
-                .map(Cell::new);
-                table.add_row([output::strong_cell(&entry.name)].into_iter().chain(words));
+                table.add_row(row(&entry.name, experiment));
             }
         }
         output::print(&table);
@@ -48,6 +39,18 @@ impl Run for ListArgs {
         }
         Ok(Exit::Success)
     }
+}
+
+fn row(name: &str, experiment: &Experiment) -> [Cell; 4] {
+    let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();
+    let options: Vec<_> =
+        experiment.parameters.iter().map(|parameter| format!("--{}", parameter.name.replace('_', "-"))).collect();
+    [
+        output::strong_cell(name),
+        Cell::new(rumormill_core::escape::terminal(&experiment.title)),
+        Cell::new(modes.join(", ")),
+        Cell::new(options.join(" ")),
+    ]
 }
 
 fn document(entry: &Entry) -> Json {

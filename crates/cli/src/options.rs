@@ -5,7 +5,7 @@ pub(crate) mod compose;
 use std::ffi::OsString;
 
 use clap::{Command, CommandFactory};
-use rumormill_experiment::{Gallery, Problem, Problems, did_you_mean};
+use rumormill_experiment::{Experiment, Gallery, Problem, Problems, did_you_mean};
 
 use crate::{Failure, explore::ExploreArgs, run::RunArgs};
 
@@ -41,74 +41,121 @@ const NEWER: [&str; 25] = [
     "verbose",
 ];
 
-/// Returns the options in `words` that were added after the first release and are shadowed by an experiment parameter.
+/// Returns `name` for a word of the form `--name` or `--name=value`.
+pub(crate) fn long_option_name(word: &str) -> Option<&str> {
+    word.strip_prefix("--")?.split('=').next()
+}
+
+/// Returns the value of `--experiments` among the unparsed `words`, or its default.
+fn experiments_folder<'a>(words: &[&'a str]) -> &'a str {
+    for pair in words.windows(2) {
+        if pair[0] == "--experiments" {
+            return pair[1];
+        }
+        if let Some(folder) = pair[0].strip_prefix("--experiments=") {
+            return folder;
+        }
+    }
+    "experiments"
+}
+
+/// Returns the built-in options in `words` that are to be read as parameters of the experiment instead.
 fn shadowed(command: &str, words: &[&str], gallery: &Gallery) -> Vec<&'static str> {
-    let is_given = |name: &&str| {
-        words.iter().any(|word| word.strip_prefix("--").and_then(|it| it.split('=').next()) == Some(name))
-    };
+    let mut given = [&NEWER[..], &compose::NAMES].concat();
     // `--seed` is a newer option only for `explore`; `run` has had it since the first release.
-    let mut given: Vec<&str> = NEWER
-        .into_iter()
-        .chain(compose::NAMES)
-        .chain((command == "explore").then_some("seed"))
-        .filter(is_given)
-        .collect();
+    if command == "explore" {
+        given.push("seed");
+    }
+    given.retain(|&name| words.iter().any(|word| long_option_name(word) == Some(name)));
     if given.is_empty() {
         return given;
     }
-    let folder = words.iter().zip(&words[1..]).find_map(|(word, next)| match word.strip_prefix("--experiments")? {
-        "" => Some(*next),
-        rest => rest.strip_prefix('='),
-    });
-    let gallery = gallery.clone().with_folder(folder.unwrap_or("experiments"));
+
+    let gallery = gallery.clone().with_folder(experiments_folder(words));
     let (compose_files, others): (Vec<&str>, Vec<&str>) =
         words.iter().partition(|word| Gallery::is_compose_file_name(word));
     let experiment = others.iter().find_map(|word| gallery.find(word).ok());
-    let is_parameter =
-        |name: &str| experiment.as_ref().is_some_and(|it| it.parameter(&name.replace('-', "_")).is_some());
-    let is_on_cluster = given.contains(&"on") && !is_parameter("on");
-    given.retain(|name| match compose::NAMES.contains(name) {
-        true => compose_files.is_empty() || is_parameter(name),
-        false => (!is_on_cluster || *name == "seed") && is_parameter(name),
-    });
-    given
+    let is_on_cluster = given.contains(&"on") && !is_parameter(experiment.as_ref(), "on");
+    let mut shadowed = Vec::new();
+    for name in given {
+        let is_parameter = is_parameter(experiment.as_ref(), name);
+        let is_shadowed = if compose::NAMES.contains(&name) {
+            is_parameter || compose_files.is_empty()
+        } else {
+            is_parameter && (!is_on_cluster || name == "seed")
+        };
+        if is_shadowed {
+            shadowed.push(name);
+        }
+    }
+    shadowed
+}
+
+/// Whether `experiment` has a parameter with the name of this option.
+fn is_parameter(experiment: Option<&Experiment>, option: &str) -> bool {
+    experiment.is_some_and(|experiment| experiment.parameter(&option.replace('-', "_")).is_some())
 }
 
 /// Rewrites unknown options to `--set`, if the subcommand accepts experiment parameters.
-pub(crate) fn rewrite(arguments: Vec<OsString>, table: &Command, gallery: &Gallery) -> Vec<OsString> {
-    let text = |at: usize| arguments.get(at).and_then(|argument| argument.to_str());
-    let place = (1..arguments.len()).find(|&at| text(at).is_some_and(|word| WITH_PARAMETERS.contains(&word)));
-    let Some(place) = place else { return arguments };
-    let Some(command) = text(place).and_then(|name| table.find_subcommand(name)) else { return arguments };
-    let shadowed = shadowed(command.get_name(), &(1..arguments.len()).filter_map(text).collect::<Vec<_>>(), gallery);
-    let known: Vec<&str> = command
-        .get_arguments()
-        .chain(table.get_arguments().filter(|one| one.is_global_set()))
-        .filter_map(clap::Arg::get_long)
-        .filter(|name| !shadowed.contains(name))
-        .chain(["help", "version"])
-        .collect();
-    let has_compose_file = (place..arguments.len()).filter_map(text).any(Gallery::is_compose_file_name);
+pub(crate) fn rewrite(arguments: Vec<OsString>, parser: &Command, gallery: &Gallery) -> Vec<OsString> {
+    let Some(place) = (1..arguments.len()).find(|&at| WITH_PARAMETERS.iter().any(|&name| arguments[at] == name)) else {
+        return arguments;
+    };
+    let Some(command) = parser.find_subcommand(&arguments[place]) else { return arguments };
+    let shadowed = shadowed(command.get_name(), &as_text(&arguments[1..]), gallery);
+    let mut known = built_in_options(parser, command);
+    known.retain(|name| !shadowed.contains(name));
+    let has_compose_file = as_text(&arguments[place..]).into_iter().any(Gallery::is_compose_file_name);
+
     let mut rewritten = arguments[..=place].to_vec();
     let mut rest = arguments[place + 1..].iter().peekable();
     while let Some(word) = rest.next() {
         let option = word.to_str().and_then(|word| word.strip_prefix("--")).unwrap_or_default();
-        let (name, value) = option.split_once('=').map_or((option, None), |(name, value)| (name, Some(value)));
+        let (name, mut value) = match option.split_once('=') {
+            Some((name, value)) => (name, Some(value)),
+            None => (option, None),
+        };
         if option.is_empty() || known.contains(&name) {
             rewritten.push(word.clone());
             // Skip the value of a known option, which could otherwise be mistaken for an option.
-            if command.get_arguments().any(|one| one.get_long() == Some(option) && one.get_action().takes_values()) {
+            if takes_value(command, option) {
                 rewritten.extend(rest.next().cloned());
             }
-        } else {
-            let is_value = |next: &str| !next.starts_with("--") && next != "-h" && !(has_compose_file && next == "-f");
-            let next = || rest.next_if(|next| next.to_str().is_some_and(is_value))?.to_str();
-            // An option without a value sets a boolean parameter to true.
-            let value = value.or_else(next).unwrap_or("true");
-            rewritten.push(format!("--set={}={value}", name.replace('-', "_")).into());
+            continue;
         }
+        if value.is_none()
+            && let Some(next) = rest.next_if(|next| is_value(next, has_compose_file))
+        {
+            value = next.to_str();
+        }
+        // An option without a value sets a boolean parameter to true.
+        rewritten.push(format!("--set={}={}", name.replace('-', "_"), value.unwrap_or("true")).into());
     }
     rewritten
+}
+
+/// Returns the arguments that are valid UTF-8.
+fn as_text(arguments: &[OsString]) -> Vec<&str> {
+    arguments.iter().filter_map(|argument| argument.to_str()).collect()
+}
+
+/// Returns the long options that the subcommand `command` of `parser` accepts.
+fn built_in_options<'a>(parser: &'a Command, command: &'a Command) -> Vec<&'a str> {
+    let global = parser.get_arguments().filter(|argument| argument.is_global_set());
+    command.get_arguments().chain(global).filter_map(clap::Arg::get_long).chain(["help", "version"]).collect()
+}
+
+fn takes_value(command: &Command, option: &str) -> bool {
+    command.get_arguments().any(|argument| argument.get_long() == Some(option) && argument.get_action().takes_values())
+}
+
+/// Whether the word after a parameter's name is its value. A value may begin with a dash, as a negative number does.
+fn is_value(word: &OsString, has_compose_file: bool) -> bool {
+    match word.to_str() {
+        None | Some("-h") => false,
+        Some("-f") => !has_compose_file,
+        Some(word) => !word.starts_with("--"),
+    }
 }
 
 /// Adds a "did you mean" hint to each unknown-parameter error whose name resembles an option of `command`.
@@ -117,8 +164,12 @@ pub(crate) fn with_suggestions(mut failure: Failure, command: &str) -> Failure {
         && let Failure::Input(error) = &mut failure
         && let Some(Problems(problems)) = error.downcast_mut()
     {
-        for problem in problems.iter_mut().filter(|problem| problem.is_unknown_parameter()) {
-            problem.next = suggest_option(problem, command).or(problem.next.take());
+        for problem in problems {
+            if problem.is_unknown_parameter()
+                && let Some(hint) = suggest_option(problem, command)
+            {
+                problem.next = Some(hint);
+            }
         }
     }
     failure
@@ -132,7 +183,8 @@ pub(crate) fn own(command: &Command) -> impl Iterator<Item = &str> {
 /// Suggests a command-line option for an unknown parameter name, if an option is the closest match.
 fn suggest_option(problem: &Problem, command: &str) -> Option<String> {
     let typed = problem.field.as_ref()?.replace('_', "-");
-    let (run, explore) = (RunArgs::command().name("run"), ExploreArgs::command().name("explore"));
+    let run = RunArgs::command().name("run");
+    let explore = ExploreArgs::command().name("explore");
     let (this, other) = if command == "run" { (run, explore) } else { (explore, run) };
     if compose::NAMES.contains(&&*typed) {
         return Some(format!("--{typed} is an option for a Compose file; compose(..) follows the file's x-rumormill"));
@@ -145,7 +197,11 @@ fn suggest_option(problem: &Problem, command: &str) -> Option<String> {
     }
     let parameter = problem.meant_parameter();
     let meant = did_you_mean(&typed, own(&this).chain(parameter))?;
-    (Some(meant) != parameter).then(|| format!("did you mean --{meant}?"))
+    // The problem already suggests a parameter if that is the closest match.
+    if Some(meant) == parameter {
+        return None;
+    }
+    Some(format!("did you mean --{meant}?"))
 }
 
 #[cfg(test)]

@@ -17,22 +17,32 @@ pub fn line(text: &str) {
     raw(terminated(text, std::io::stdout().is_terminal()).as_bytes());
 }
 
+/// Prints each of `texts` as a line on standard output.
+pub(crate) fn lines(texts: impl IntoIterator<Item: AsRef<str>>) {
+    for text in texts {
+        line(text.as_ref());
+    }
+}
+
 /// Returns `text` with a trailing newline. For a terminal, also escapes control characters, except ANSI style codes.
 fn terminated(text: &str, is_terminal: bool) -> String {
     if !is_terminal {
         return format!("{text}\n");
     }
-    let pieces = text.split('\x1b').enumerate().map(|(nth, piece)| {
-        let is_style =
-            |codes: &str| codes.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').starts_with('m');
-        let escape = match nth {
-            0 => "",
-            _ if piece.strip_prefix('[').is_some_and(is_style) => "\x1b",
-            _ => "\\u001b",
-        };
-        format!("{escape}{}", rumormill_core::escape::terminal(piece))
-    });
-    pieces.collect::<String>() + "\n"
+    let mut escaped = String::new();
+    for (index, piece) in text.split('\x1b').enumerate() {
+        if index > 0 {
+            escaped += if starts_with_style(piece) { "\x1b" } else { "\\u001b" };
+        }
+        escaped += &rumormill_core::escape::terminal(piece).to_string();
+    }
+    escaped + "\n"
+}
+
+/// Whether the text that follows an escape character is a style code, such as `[1;31m`.
+fn starts_with_style(text: &str) -> bool {
+    let Some(codes) = text.strip_prefix('[') else { return false };
+    codes.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == ';').starts_with('m')
 }
 
 /// Prints bytes on standard output.
@@ -64,6 +74,13 @@ pub fn note(text: &str) {
     let _ = out.write_all(terminated(text, out.is_terminal()).as_bytes());
 }
 
+/// Prints each of `texts` as a line on standard error.
+pub(crate) fn notes(texts: impl IntoIterator<Item: AsRef<str>>) {
+    for text in texts {
+        note(text.as_ref());
+    }
+}
+
 /// Prints a warning on standard error, even with `--json`.
 pub fn warning(text: &str) {
     note(&format!("{} {text}", console::Style::new().yellow().bold().for_stderr().apply_to("warning:")));
@@ -85,8 +102,11 @@ pub fn error(error: &anyhow::Error) {
 /// Hides the password in a URL such as `amqp://user:password@host`, even if the URL is malformed.
 pub fn without_password(url: &str) -> String {
     let Some((credentials, host)) = url.rsplit_once('@') else { return url.into() };
-    let user = credentials.find("://").map_or(0, |scheme| scheme + 3);
-    credentials[user..].find(':').map_or(url.into(), |colon| format!("{}:***@{host}", &url[..user + colon]))
+    let user_start = credentials.find("://").map_or(0, |scheme_end| scheme_end + "://".len());
+    match credentials[user_start..].find(':') {
+        Some(user_length) => format!("{}:***@{host}", &url[..user_start + user_length]),
+        None => url.into(),
+    }
 }
 
 /// Formats an outcome, coloured on a terminal.
@@ -121,6 +141,22 @@ pub fn plural(number: u64, one: &str) -> String {
     format!("{} {one}{}", count(number), if number == 1 { "" } else { "s" })
 }
 
+/// Formats a JSON value as plain text: a string has no quotes.
+pub(crate) fn unquoted(value: &serde_json::Value) -> String {
+    match value {
+        serde_json::Value::String(text) => text.clone(),
+        other => other.to_string(),
+    }
+}
+
+/// Formats a table's cell with `format`, or as a dash if it has no value.
+pub(crate) fn or_dash<T>(value: Option<T>, format: impl FnOnce(T) -> String) -> String {
+    match value {
+        Some(value) => format(value),
+        None => "-".into(),
+    }
+}
+
 /// Formats a size in decimal units: `1.23 GB`.
 pub fn bytes(bytes: u64) -> String {
     let units = [("GB", 1e9), ("MB", 1e6), ("kB", 1e3)];
@@ -152,7 +188,7 @@ fn three_digits(number: f64) -> String {
 }
 
 /// Creates a borderless table. Cell styles apply only on a terminal.
-pub fn plain_table() -> Table {
+pub(crate) fn plain_table() -> Table {
     let mut table = Table::new();
     table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Dynamic);
     if !console::colors_enabled() {
@@ -175,7 +211,7 @@ pub fn table(head: &[&str], numbers: &[usize]) -> Table {
 }
 
 /// Creates a cell of secondary text.
-pub fn quiet_cell(text: &str) -> Cell {
+pub(crate) fn quiet_cell(text: &str) -> Cell {
     Cell::new(text).add_attribute(Attribute::Dim)
 }
 
@@ -184,9 +220,16 @@ pub fn strong_cell(text: &str) -> Cell {
     Cell::new(text).add_attribute(Attribute::Bold)
 }
 
+/// Adds a row with a dimmed label and its value to a table of two columns.
+pub(crate) fn add_labelled_row(table: &mut Table, label: &str, value: String) {
+    table.add_row([quiet_cell(label), value.into()]);
+}
+
 /// Prints a table without trailing spaces.
 pub fn print(table: &Table) {
-    table.lines().for_each(|row| line(row.trim_end().strip_prefix(' ').unwrap_or("")));
+    for row in table.lines() {
+        line(row.trim_end().strip_prefix(' ').unwrap_or(""));
+    }
 }
 
 /// Replaces a file with this text, atomically.

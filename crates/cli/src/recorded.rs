@@ -8,16 +8,19 @@ use comfy_table::Cell;
 use rumormill_core::Outcome;
 use rumormill_core::explanation::Names;
 use rumormill_experiment::Gallery;
-use rumormill_run::{Order, Workbench};
-use rumormill_trace::{Logs, Summary};
+use rumormill_run::{Order, Replayed, Workbench};
+use rumormill_trace::{Listed, Logs, RunFile, Summary};
 use serde_json::json;
 
 use super::bar::Bar;
 use super::interrupt::Interrupt;
-use super::run_report::{Ended, violation};
+use super::run_report::{Ended, print_summary, print_violations};
 use super::{CommandResult, Context, Exit, Failure, Folders, JsonArgs, Run, output, run};
 pub(crate) use export::ExportArgs;
 pub(crate) use logs::LogsArgs;
+
+/// The maximum number of faults that `show` lists.
+const FAULTS_LISTED_MAX: usize = 20;
 
 /// Summarize a recorded run, or list all recorded runs
 #[derive(clap::Parser)]
@@ -43,19 +46,24 @@ impl Run for ShowArgs {
             return Ok(Exit::Success);
         }
         match file.outcome {
-            Some(outcome) => crate::run_report::summary(file, outcome, Some(recorded.folder()), None),
+            Some(outcome) => print_summary(file, outcome, Some(recorded.folder()), None, None),
             None => output::line(&format!(
                 "{}  {}",
                 output::strong(&rumormill_core::escape::terminal(&file.title).to_string()),
                 file.state
             )),
         }
-        messages(&summary);
-        targets(&summary);
-        print_highlights(&summary, &Logs::host_names(&recorded));
-        recorded.explanation().iter().for_each(|it| run::print_explanation(it, file, true));
-        recorded.damage().iter().for_each(|damage| output::note(&format!("{}: {}", damage.file, damage.why)));
-        summary.notes.iter().for_each(|note| output::note(note));
+        print_messages(&summary);
+        print_targets(&summary);
+        print_faults(&summary, &Logs::host_names(&recorded));
+        print_slowest_peers(&summary);
+        if let Some(explanation) = recorded.explanation() {
+            run::print_explanation(&explanation, file, true);
+        }
+        for damage in recorded.damage() {
+            output::note(&format!("{}: {}", damage.file, damage.why));
+        }
+        output::notes(&summary.notes);
         Ok(Exit::Success)
     }
 }
@@ -64,12 +72,7 @@ impl Run for ShowArgs {
 fn list(args: &ShowArgs, folders: &Folders) -> CommandResult {
     let runs = rumormill_trace::list(&folders.runs);
     if args.json.json {
-        let runs = runs.iter().map(|one| match &one.run {
-            Ok(file) => json!({ "name": one.name, "outcome": file.outcome, "state": file.state, "seed": file.seed,
-                "experiment": file.experiment, "mode": file.mode, "peers": file.peers, "started": file.started }),
-            Err(why) => json!({ "name": one.name, "error": why }),
-        });
-        output::json(&json!({ "runs": runs.collect::<Vec<_>>() }));
+        output::json(&json!({ "runs": runs.iter().map(listed_as_json).collect::<Vec<_>>() }));
         return Ok(Exit::Success);
     }
     if runs.is_empty() {
@@ -78,7 +81,10 @@ fn list(args: &ShowArgs, folders: &Folders) -> CommandResult {
     let mut table = output::table(&["run", "as", "peers", "outcome"], &[2]);
     for listed in &runs {
         if let Ok(file) = &listed.run {
-            let ended = file.outcome.map_or_else(|| file.state.to_string(), |outcome| outcome.to_string());
+            let ended = match file.outcome {
+                Some(outcome) => outcome.to_string(),
+                None => file.state.to_string(),
+            };
             table.add_row(
                 [listed.name.clone(), file.mode.to_string(), output::count(file.peers.into()), ended].map(Cell::new),
             );
@@ -95,7 +101,23 @@ fn list(args: &ShowArgs, folders: &Folders) -> CommandResult {
     Ok(Exit::Success)
 }
 
-fn messages(summary: &Summary) {
+fn listed_as_json(listed: &Listed) -> serde_json::Value {
+    match &listed.run {
+        Ok(file) => json!({
+            "name": listed.name,
+            "outcome": file.outcome,
+            "state": file.state,
+            "seed": file.seed,
+            "experiment": file.experiment,
+            "mode": file.mode,
+            "peers": file.peers,
+            "started": file.started,
+        }),
+        Err(why) => json!({ "name": listed.name, "error": why }),
+    }
+}
+
+fn print_messages(summary: &Summary) {
     if summary.messages.is_empty() {
         return;
     }
@@ -112,46 +134,51 @@ fn messages(summary: &Summary) {
     }
 }
 
-fn targets(summary: &Summary) {
+fn print_targets(summary: &Summary) {
     if summary.targets.is_empty() {
         return;
     }
     output::line("");
     let mut table = output::table(&["target", "met by", "first", "last", "sum", "of"], &[1, 2, 3, 4, 5]);
     for (name, target) in &summary.targets {
-        let at = |moment: Option<f64>| moment.map_or_else(|| "-".into(), output::seconds);
-        let met = format!("{} of {}", output::count(target.met), output::count(target.peers));
-        let [value, goal] = [target.value, target.goal].map(output::count);
-        table.add_row([name.clone(), met, at(target.first_met_s), at(target.last_met_s), value, goal].map(Cell::new));
+        table.add_row([
+            name.clone(),
+            format!("{} of {}", output::count(target.met), output::count(target.peers)),
+            output::or_dash(target.first_met_s, output::seconds),
+            output::or_dash(target.last_met_s, output::seconds),
+            output::count(target.value),
+            output::count(target.goal),
+        ]);
     }
     output::print(&table);
 }
 
-/// Prints the faults and the slowest peers.
-fn print_highlights(summary: &Summary, names: &Names) {
-    const SHOWN: usize = 20;
-    if !summary.faults.is_empty() {
-        output::line("");
-        for fault in summary.faults.iter().take(SHOWN) {
-            let who = if fault.peer == 0 { String::new() } else { names.of(fault.peer) + " " };
-            let text = names.in_fault(&fault.text);
-            let what = if fault.name.is_empty() { fault.kind.name() } else { &fault.name };
-            output::line(&format!("{:>9}  {who}{what} {}", output::seconds(fault.at_s), output::quiet(&text)));
-        }
-        if summary.faults.len() > SHOWN {
-            output::line(&output::quiet(&format!("and {} more", summary.faults.len() - SHOWN)));
-        }
+fn print_faults(summary: &Summary, names: &Names) {
+    if summary.faults.is_empty() {
+        return;
     }
-    let waiting: Vec<String> = summary
-        .slowest
-        .iter()
-        .map(|slow| match slow.done_s {
+    output::line("");
+    for fault in summary.faults.iter().take(FAULTS_LISTED_MAX) {
+        let who = if fault.peer == 0 { String::new() } else { names.of(fault.peer) + " " };
+        let text = names.in_fault(&fault.text);
+        let what = if fault.name.is_empty() { fault.kind.name() } else { &fault.name };
+        output::line(&format!("{:>9}  {who}{what} {}", output::seconds(fault.at_s), output::quiet(&text)));
+    }
+    if summary.faults.len() > FAULTS_LISTED_MAX {
+        output::line(&output::quiet(&format!("and {} more", summary.faults.len() - FAULTS_LISTED_MAX)));
+    }
+}
+
+fn print_slowest_peers(summary: &Summary) {
+    let mut peers = Vec::new();
+    for slow in &summary.slowest {
+        peers.push(match slow.done_s {
             Some(done) => format!("{} at {}", slow.peer, output::seconds(done)),
             None => format!("{} never", slow.peer),
-        })
-        .collect();
-    if !waiting.is_empty() {
-        output::line(&output::quiet(&format!("\nslowest peers: {}", waiting.join(", "))));
+        });
+    }
+    if !peers.is_empty() {
+        output::line(&output::quiet(&format!("\nslowest peers: {}", peers.join(", "))));
     }
 }
 
@@ -179,6 +206,7 @@ pub(crate) struct ReplayArgs {
 }
 
 impl ReplayArgs {
+    /// Runs a saved failure, and explains it if it still fails.
     fn replay_file(&self, context: &Context) -> CommandResult {
         let interrupt = Interrupt::listen();
         let (ended, workbench) = run_saved(&self.run, self.threads.unwrap_or(1), context, &interrupt)?;
@@ -188,7 +216,9 @@ impl ReplayArgs {
         let exit = ended.print(self.json, &interrupt);
         if matches!(exit, Exit::Failed) && !self.json.json {
             let explanation = workbench.explain(&ended.file, &|| interrupt.is_asked()).map_err(Failure::run)?;
-            explanation.iter().for_each(|it| run::print_explanation(it, &ended.file, true));
+            if let Some(explanation) = explanation {
+                run::print_explanation(&explanation, &ended.file, true);
+            }
         }
         Ok(exit)
     }
@@ -202,48 +232,73 @@ impl Run for ReplayArgs {
         };
         let workbench = context.workbench_for(recorded.file())?;
         let file = recorded.file();
-        let (interrupt, bar) = (Interrupt::listen(), Bar::new());
-        let (all, threads) = ((file.virtual_seconds * 1e3) as u64, self.threads.unwrap_or(file.threads).max(1));
-        let mut progress = |now: std::time::Duration| {
-            bar.set(now.as_millis() as u64, all, || format!("{} simulated", output::seconds(now.as_secs_f64())));
-        };
-        rumormill_programs::lock_step::allow_breakpoints();
-        let replayed = workbench.replay(file, threads, &mut progress, interrupt.flag());
-        bar.clear();
-        let Some(replayed) = replayed? else { return Ok(Exit::Interrupted) };
+        let interrupt = Interrupt::listen();
+        let threads = self.threads.unwrap_or(file.threads).max(1);
+        let Some(replayed) = replay(file, threads, &workbench, &interrupt)? else { return Ok(Exit::Interrupted) };
         if self.events {
             events::print(file, &workbench, &interrupt)?;
         }
         if self.json.json {
             output::json(&replayed);
         } else if replayed.same {
-            output::line(&format!(
-                "{} replay: {}, digest {}",
-                output::strong("identical"),
-                output::outcome(replayed.replayed_outcome),
-                replayed.replayed
-            ));
-            let names = Logs::host_names(&recorded);
-            file.violations.iter().for_each(|it| violation(it, &names));
-            let explanation = recorded.explanation().or_else(|| run::explain_if_small(file, &workbench, &interrupt));
-            explanation.iter().for_each(|it| run::print_explanation(it, file, true));
+            print_identical(&recorded, &replayed, &workbench, &interrupt);
         } else {
-            let then = replayed.recorded_outcome.map_or("unknown", Outcome::name);
-            output::line(&output::strong("the replay differs"));
-            output::line(&format!("recorded  {}  {then}", replayed.recorded));
-            output::line(&format!("replayed  {}  {}", replayed.replayed, replayed.replayed_outcome));
-            if let Some(program) = workbench.program_of_run(file).ok().flatten() {
-                output::line(&format!("the replay has run {} from {}", program.name, program.folder.display()));
-            }
-            events::print_first_difference(&recorded, &workbench, &interrupt)?;
-            if !replayed.same_version {
-                let build = &file.build;
-                let commit = build.commit.as_deref().map(|commit| format!(" ({commit})")).unwrap_or_default();
-                output::line(&format!("it was recorded by another build: version {}{commit}", build.version));
-            }
+            print_different(&recorded, &replayed, &workbench, &interrupt)?;
         }
         Ok(if replayed.same { Exit::Success } else { Exit::Failed })
     }
+}
+
+/// Simulates a recorded run again, with a progress bar. Returns `None` if the user interrupts it.
+fn replay(
+    file: &RunFile,
+    threads: u32,
+    workbench: &Workbench,
+    interrupt: &Interrupt,
+) -> Result<Option<Replayed>, Failure> {
+    let bar = Bar::new();
+    let total_ms = (file.virtual_seconds * 1e3) as u64;
+    let mut progress = |now: std::time::Duration| {
+        bar.set(now.as_millis() as u64, total_ms, || format!("{} simulated", output::seconds(now.as_secs_f64())));
+    };
+    rumormill_programs::lock_step::allow_breakpoints();
+    let replayed = workbench.replay(file, threads, &mut progress, interrupt.flag());
+    bar.clear();
+    Ok(replayed?)
+}
+
+/// Reports a replay that matches its recording, and explains the run's failure if it has one.
+fn print_identical(recorded: &rumormill_trace::Run, replayed: &Replayed, workbench: &Workbench, interrupt: &Interrupt) {
+    let file = recorded.file();
+    let outcome = output::outcome(replayed.replayed_outcome);
+    output::line(&format!("{} replay: {outcome}, digest {}", output::strong("identical"), replayed.replayed));
+    print_violations(&file.violations, &Logs::host_names(recorded));
+    if let Some(explanation) = recorded.explanation().or_else(|| run::explain_if_small(file, workbench, interrupt)) {
+        run::print_explanation(&explanation, file, true);
+    }
+}
+
+/// Reports where a replay departs from its recording, and what may be the cause.
+fn print_different(
+    recorded: &rumormill_trace::Run,
+    replayed: &Replayed,
+    workbench: &Workbench,
+    interrupt: &Interrupt,
+) -> Result<(), Failure> {
+    let file = recorded.file();
+    let recorded_outcome = replayed.recorded_outcome.map_or("unknown", Outcome::name);
+    output::line(&output::strong("the replay differs"));
+    output::line(&format!("recorded  {}  {recorded_outcome}", replayed.recorded));
+    output::line(&format!("replayed  {}  {}", replayed.replayed, replayed.replayed_outcome));
+    if let Ok(Some(program)) = workbench.program_of_run(file) {
+        output::line(&format!("the replay has run {} from {}", program.name, program.folder.display()));
+    }
+    events::print_first_difference(recorded, workbench, interrupt)?;
+    if !replayed.same_version {
+        let commit = file.build.commit.as_deref().map(|commit| format!(" ({commit})")).unwrap_or_default();
+        output::line(&format!("it was recorded by another build: version {}{commit}", file.build.version));
+    }
+    Ok(())
 }
 
 /// Runs a saved failure with its own seed.

@@ -12,13 +12,14 @@ use rumormill_core::plan::Fault;
 use rumormill_experiment::{Experiment, Problem, Values};
 use rumormill_run::cluster::{Cluster, Engine, Work};
 use rumormill_run::{Mode, Order, Resolved, StartError, Sweep, Workbench};
+use rumormill_sim::search::Activity;
 use rumormill_trace::RunFile;
 
 use super::args::{Choice, Folders, JsonArgs, Seeds, assignments, seeds, threads};
 use super::bar::{Bar, RunBar};
 use super::cluster::args::{ClusterArgs, ReportArgs};
 use super::interrupt::Interrupt;
-use super::run_report::Ended;
+use super::run_report::{Ended, stored_explanation};
 use super::search_report::next;
 use super::{CommandResult, Context, Exit, Failure, Run, cluster, output, search_report, serve, sweep};
 
@@ -30,6 +31,8 @@ const THREADED_PEERS_MIN: u32 = 5_000;
 
 /// The failure of an unrecorded run is explained only if the run has at most this many events.
 const EXPLAINED_EVENTS_MAX: u64 = 100_000;
+
+/// The wall time after which explaining such a failure is given up.
 const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Run an experiment
@@ -108,22 +111,24 @@ impl Run for RunArgs {
         (order.speed, order.peers_per_process) = (self.speed.parse()?, self.peers_per_process);
         let experiment = workbench.gallery.find(&order.experiment).ok();
         order.seed = self.seed.or_else(|| experiment.as_ref()?.seed()).unwrap_or(order.seed);
-        let only_mode = experiment.as_ref().filter(|it| it.modes.len() == 1).map(|experiment| experiment.modes[0]);
+        let only_mode = experiment.as_ref().and_then(only_mode);
         let mode = self.mode.map(|mode| if mode == ModeArg::Sim { Mode::Sim } else { Mode::Processes });
         order.mode = mode.or(only_mode).unwrap_or(order.mode);
-        let workbench = match cluster(&self)? {
+        let workbench = match cluster_of_peers(&self)? {
             Some(cluster) => workbench.on_cluster(cluster),
             None => workbench,
         };
         if let Some(requested) = &self.sweep {
             return sweep(&self, requested, order, &workbench);
         }
-        if let Some(experiment) = experiment.filter(|_| self.watch) {
+        if self.watch
+            && let Some(experiment) = experiment
+        {
             pace_for_watching(&mut order, &experiment);
         }
         let mut resolved = workbench.resolve(order)?;
         print_notes(&resolved.experiment, &resolved.order.values);
-        resolved.order.record = record(&self, &resolved, &context.folders);
+        resolved.order.record = recording_folder(&self, &resolved, &context.folders);
         // A single thread writes the recording, so a recorded run gains nothing from more threads.
         let threads = if resolved.order.record.is_some() { 1 } else { threads_for(resolved.setup.peers) };
         resolved.order.threads = self.choice.threads.unwrap_or(threads);
@@ -134,8 +139,16 @@ impl Run for RunArgs {
     }
 }
 
+/// Returns the experiment's mode, if it allows just one.
+fn only_mode(experiment: &Experiment) -> Option<Mode> {
+    match experiment.modes[..] {
+        [mode] => Some(mode),
+        _ => None,
+    }
+}
+
 /// Applies the experiment's `watch` values, since real processes cannot be slowed down and may end before a page opens.
-/// The values fit each other and the time limit, so setting any of these turns them all off.
+/// The values are tuned to each other and to the time limit, so none is applied if the user has set one of these.
 pub(crate) fn pace_for_watching(order: &mut Order, experiment: &Experiment) {
     let paced = experiment.watch_values();
     if order.mode == Mode::Sim || paced.is_empty() {
@@ -156,8 +169,10 @@ pub(crate) fn pace_for_watching(order: &mut Order, experiment: &Experiment) {
 /// Prints the experiment's warnings and `print` output on standard error.
 pub(crate) fn print_notes(experiment: &Experiment, values: &Values) {
     let notes = experiment.notes(values);
-    let warnings = notes.warnings.iter().map(|warning| format!("warning: {warning}"));
-    notes.printed.into_iter().chain(warnings).for_each(|line| output::note(&line));
+    output::notes(&notes.printed);
+    for warning in &notes.warnings {
+        output::note(&format!("warning: {warning}"));
+    }
 }
 
 /// Starts the run, waits for it to end, and prints the result.
@@ -170,19 +185,30 @@ pub(crate) fn run_and_report(
     let interrupt = Interrupt::listen();
     let ended = execute(resolved, workbench, &interrupt)?;
     let exit = ended.print(json, &interrupt);
+    if json.json {
+        return Ok(exit);
+    }
+
     let Ended { file, folder, assessment, .. } = ended;
-    if !json.json {
-        let stored = folder.as_ref().and_then(|folder| rumormill_trace::Run::at(folder).ok()?.explanation());
-        let explanation = stored.or_else(|| explain_if_small(&file, workbench, &interrupt));
-        explanation.iter().for_each(|explanation| print_explanation(explanation, &file, shows_steps));
-        let activity = assessment.map(|it| it.summary.activity);
-        let has_hosts = activity.is_some_and(|it| !it.unfinished.is_empty() || !it.ended.is_empty());
-        if let Some(folder) = folder.filter(|_| has_hosts && matches!(exit, Exit::Failed)) {
-            let suspect = explanation.and_then(|it| rumormill_run::suspect(&it, file.violations.first()));
-            next::print(&next::inside(&folder, suspect.as_deref()));
-        }
+    let stored = folder.as_deref().and_then(stored_explanation);
+    let explanation = stored.or_else(|| explain_if_small(&file, workbench, &interrupt));
+    if let Some(explanation) = &explanation {
+        print_explanation(explanation, &file, shows_steps);
+    }
+    if matches!(exit, Exit::Failed)
+        && let Some(folder) = folder
+        && let Some(assessment) = assessment
+        && has_hosts(&assessment.summary.activity)
+    {
+        let suspect = explanation.and_then(|explanation| rumormill_run::suspect(&explanation, file.violations.first()));
+        next::print(&next::inside(&folder, suspect.as_deref()));
     }
     Ok(exit)
+}
+
+/// Whether a run had hosts with whole programs, which `logs` and `debug` can look into.
+fn has_hosts(activity: &Activity) -> bool {
+    !activity.unfinished.is_empty() || !activity.ended.is_empty()
 }
 
 /// Explains the failure of a simulation that checked properties. Returns `None` if that would take too long.
@@ -195,19 +221,17 @@ pub(crate) fn explain_if_small(file: &RunFile, workbench: &Workbench, interrupt:
     workbench.explain(file, &|| interrupt.is_asked() || began.elapsed() > EXPLAIN_TIMEOUT).ok()?
 }
 
-/// Prints the screen of a failure, after its steps if those are wanted. Release 0.1.3 has stored only the steps.
+/// Prints the short explanation of a failure, after all its steps if `shows_steps`.
 pub(crate) fn print_explanation(explanation: &Explanation, file: &RunFile, shows_steps: bool) {
-    if shows_steps || explanation.headline.is_empty() {
+    // The recordings of release 0.1.3 have only the steps.
+    let has_headline = !explanation.headline.is_empty();
+    if shows_steps || !has_headline {
         output::line(&format!("\n{}", explanation.lines().join("\n")));
     }
-    if !explanation.headline.is_empty() {
+    if has_headline {
+        let screen = rumormill_run::screen(explanation, file.violations.first(), file.error.as_deref(), "");
         output::line("");
-        search_report::print_screen(&rumormill_run::screen(
-            explanation,
-            file.violations.first(),
-            file.error.as_deref(),
-            "",
-        ));
+        search_report::print_screen(&screen);
     }
 }
 
@@ -234,64 +258,103 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
     if let Some(mistake) = workbench.mistake_of(&experiment, &file) {
         return Err(mistake.into());
     }
-    if experiment.is_compose_file() {
-        assessment.iter_mut().flat_map(|it| &mut it.gaps).for_each(rumormill_sim::search::Inconclusive::omit_waiver);
+    if experiment.is_compose_file()
+        && let Some(assessment) = &mut assessment
+    {
+        for gap in &mut assessment.gaps {
+            gap.omit_waiver();
+        }
     }
-    let has_passed = file.outcome == Some(Outcome::Completed);
-    let changes = has_passed.then(|| workbench.changes_since_saved(&experiment)).flatten();
-    let changes = changes.map(|changes| changes.into_iter().chain(overrides).collect());
-    // Real processes have all exited by now, so their last progress does not tell.
-    let progress = controller.filter(|_| file.mode == rumormill_trace::Mode::Sim).map(|it| it.progress());
-    let down = progress.map(|progress| u64::from(progress.peers.saturating_sub(progress.up)));
-    let saved_as = experiment.path.clone();
-    let (allowed, is_saved_failure) = (experiment.allowed_gaps(), Workbench::is_saved_failure(&experiment));
-    Ok(Ended { file, folder, saved_as, down, assessment, allowed, has_nemesis, is_saved_failure, changes })
+
+    let mut changes = None;
+    if file.outcome == Some(Outcome::Completed)
+        && let Some(mut since_saved) = workbench.changes_since_saved(&experiment)
+    {
+        since_saved.extend(overrides);
+        changes = Some(since_saved);
+    }
+    // Only a simulation knows which peers were down at its end: real processes have all exited by now.
+    let mut down = None;
+    if file.mode == rumormill_trace::Mode::Sim
+        && let Some(controller) = controller
+    {
+        let progress = controller.progress();
+        down = Some(u64::from(progress.peers.saturating_sub(progress.up)));
+    }
+    Ok(Ended {
+        file,
+        folder,
+        saved_as: experiment.path.clone(),
+        down,
+        assessment,
+        allowed: experiment.allowed_gaps(),
+        has_nemesis,
+        is_saved_failure: Workbench::is_saved_failure(&experiment),
+        changes,
+    })
 }
 
 /// Describes the settings in which the command line departs from the experiment's file.
 fn overrides(resolved: &Resolved) -> Vec<String> {
     let Resolved { order, experiment, .. } = resolved;
-    let text = |value: &serde_json::Value| value.as_str().map_or_else(|| value.to_string(), String::from);
     let mut changes = Vec::new();
     for (name, value) in experiment.with_current_names(&order.values) {
-        let value = text(&value);
-        match experiment.parameter(&name).map(|parameter| text(&parameter.default)) {
+        let value = output::unquoted(&value);
+        match experiment.parameter(&name).map(|parameter| output::unquoted(&parameter.default)) {
             Some(saved) if saved == value => {}
             Some(saved) => changes.push(format!("set {name} to {value} instead of {saved}")),
             None => changes.push(format!("set {name} to {value}")),
         }
     }
-    let saved_seed = experiment.seed().filter(|seed| *seed != order.seed);
-    changes.extend(saved_seed.map(|saved| format!("set the seed to {} instead of {saved}", order.seed)));
-    changes
-        .extend(order.time_limit.map(|limit| format!("set the time limit to {}", humantime::format_duration(limit))));
-    changes.extend((order.mode != Mode::Sim).then(|| "chosen real processes".into()));
-    changes.extend(order.check.is_some().then(|| "chosen the checks".into()));
+    if let Some(saved) = experiment.seed()
+        && saved != order.seed
+    {
+        changes.push(format!("set the seed to {} instead of {saved}", order.seed));
+    }
+    if let Some(limit) = order.time_limit {
+        changes.push(format!("set the time limit to {}", humantime::format_duration(limit)));
+    }
+    if order.mode != Mode::Sim {
+        changes.push("chosen real processes".into());
+    }
+    if order.check.is_some() {
+        changes.push("chosen the checks".into());
+    }
     changes.iter().map(|change| format!("the command line has {change}")).collect()
 }
 
-/// Returns the cluster to use for `--as cluster`.
-fn cluster(args: &RunArgs) -> Result<Option<Cluster>, Problem> {
+/// Returns the cluster on whose hosts the peers run, for `--as cluster`. Rejects options that contradict the mode.
+fn cluster_of_peers(args: &RunArgs) -> Result<Option<Cluster>, Problem> {
     let ClusterArgs { on, hosts, shards, detach, shard, .. } = &args.cluster;
-    let wrong = |field, message: &str| Err(Problem::field(field, message));
-    match (args.mode == Some(ModeArg::Cluster), args.sweep.is_some()) {
-        (true, true) => wrong("as", "each run of a sweep is on one host; use --as processes, or omit --sweep"),
-        (true, _) if on.is_none() => wrong("on", "--as cluster needs --on slurm or --on ssh://host1,host2"),
-        (true, _) if *on == Some(Engine::Slurm) && hosts.is_none() => wrong("hosts", "say how many, as in --hosts 3"),
-        (true, _) if *detach || shards.is_some() => wrong("as", "--detach and --shards are for searches and sweeps"),
-        (true, _) => args.cluster.cluster(args.choice.threads),
-        (false, false) if on.is_some() || shard.is_some() => {
-            wrong("on", "one run cannot be divided; add --as cluster for real peers on many hosts, or --sweep")
+    if args.mode != Some(ModeArg::Cluster) {
+        if args.sweep.is_none() && (on.is_some() || shard.is_some()) {
+            let message = "one run cannot be divided; add --as cluster for real peers on many hosts, or --sweep";
+            return Err(Problem::field("on", message));
         }
-        (false, _) => Ok(None),
+        return Ok(None);
     }
+    if args.sweep.is_some() {
+        return Err(Problem::field("as", "each run of a sweep is on one host; use --as processes, or omit --sweep"));
+    }
+    if on.is_none() {
+        return Err(Problem::field("on", "--as cluster needs --on slurm or --on ssh://host1,host2"));
+    }
+    if *on == Some(Engine::Slurm) && hosts.is_none() {
+        return Err(Problem::field("hosts", "say how many, as in --hosts 3"));
+    }
+    if *detach || shards.is_some() {
+        return Err(Problem::field("as", "--detach and --shards are for searches and sweeps"));
+    }
+    args.cluster.cluster(args.choice.threads)
 }
 
 /// Runs several seeds for each value of one parameter.
 fn sweep(args: &RunArgs, requested: &str, order: Order, workbench: &Workbench) -> CommandResult {
     let (parameter, points) = sweep::points(requested)?;
     let (first, last) = args.seeds.unwrap_or((order.seed, order.seed));
-    workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
+    if let Ok(experiment) = workbench.gallery.find(&order.experiment) {
+        print_notes(&experiment, &order.values);
+    }
     if args.cluster.on.is_some() || args.cluster.shard.is_some() {
         let job = workbench.job(&order, first..=last, Work::Sweep { parameter, points });
         let report = ReportArgs {
@@ -305,7 +368,9 @@ fn sweep(args: &RunArgs, requested: &str, order: Order, workbench: &Workbench) -
     let sweep = Sweep { order, parameter, points, seeds: first..=last };
     let total = sweep.points.len() as u64 * (last - first).saturating_add(1);
     let threads = threads(args.choice.threads);
-    let (interrupt, bar, done) = (Interrupt::listen(), Bar::new(), AtomicU64::new(0));
+    let interrupt = Interrupt::listen();
+    let bar = Bar::new();
+    let done = AtomicU64::new(0);
     let progress = |_: &_| {
         let done = done.fetch_add(1, Ordering::Relaxed) + 1;
         bar.set(done, total, || format!("{done} of {}", output::plural(total, "run")));
@@ -318,28 +383,43 @@ fn sweep(args: &RunArgs, requested: &str, order: Order, workbench: &Workbench) -
 /// Builds a run request from the options that `run` and `explore` share.
 pub(crate) fn chosen(choice: &Choice) -> Result<Order, Failure> {
     let mut values = Values::new();
-    let typed = [("peers", &choice.peers), ("messages", &choice.messages)];
-    for (name, value) in typed {
-        values.extend(value.iter().map(|value| (name.to_string(), value.as_str().into())));
+    for (name, value) in [("peers", &choice.peers), ("messages", &choice.messages)] {
+        if let Some(value) = value {
+            values.insert(name.into(), value.as_str().into());
+        }
     }
     values.extend(assignments(&choice.set, "loss=0.3")?);
-    let span = |text: &String| -> Result<Duration, Problem> {
-        let wrong = || Problem::field("time-limit", format!("\"{text}\" is not a duration")).next("for example: 60s");
-        humantime::parse_duration(text).map_err(|_| wrong())
-    };
-    let time_limit = choice.time_limit.as_ref().map(span).transpose()?;
+    let time_limit = choice.time_limit.as_deref().map(parse_time_limit).transpose()?;
     let threads = choice.threads.unwrap_or(1);
-    let mut check = check(&choice.check);
-    if check.as_ref().is_none_or(|listed| !listed.is_empty()) {
-        choice.skip_check.iter().for_each(|name| check.get_or_insert_default().push(format!("-{name}")));
-    }
+    let check = checked_properties(choice);
     Ok(Order { values, time_limit, threads, check, ..Order::new(choice.experiment()) })
 }
 
-/// Converts the values of `--check` to property names. `None` means that the experiment's own list applies.
-fn check(requested: &[String]) -> Option<Vec<String>> {
-    let name = |name: &String| if name == "all" { "*".to_string() } else { name.clone() };
-    (!requested.is_empty()).then(|| requested.iter().filter(|value| *value != "none").map(name).collect())
+fn parse_time_limit(text: &str) -> Result<Duration, Problem> {
+    humantime::parse_duration(text)
+        .map_err(|_| Problem::field("time-limit", format!("\"{text}\" is not a duration")).next("for example: 60s"))
+}
+
+/// Converts `--check` and `--skip-check` to a list of properties, in which `*` selects all and `-name` removes one.
+/// `None` means that the experiment's own list applies.
+fn checked_properties(choice: &Choice) -> Option<Vec<String>> {
+    if choice.check.is_empty() && choice.skip_check.is_empty() {
+        return None;
+    }
+    let mut names = Vec::new();
+    for name in &choice.check {
+        match name.as_str() {
+            "none" => {}
+            "all" => names.push("*".to_string()),
+            _ => names.push(name.clone()),
+        }
+    }
+    // A list of removals alone applies to the experiment's properties, which `--check none` has turned off.
+    let checks_nothing = !choice.check.is_empty() && names.is_empty();
+    if !checks_nothing {
+        names.extend(choice.skip_check.iter().map(|name| format!("-{name}")));
+    }
+    Some(names)
 }
 
 /// Returns the default number of simulator threads.
@@ -347,7 +427,8 @@ fn threads_for(peers: u32) -> u32 {
     if peers < THREADED_PEERS_MIN { 1 } else { threads(None).min(16) }
 }
 
-fn record(args: &RunArgs, resolved: &Resolved, folders: &Folders) -> Option<PathBuf> {
+/// Returns the folder in which the run is recorded, or `None` if it is not.
+fn recording_folder(args: &RunArgs, resolved: &Resolved, folders: &Folders) -> Option<PathBuf> {
     let requested = args.record.clone();
     if requested.is_some() || args.no_record {
         return requested;

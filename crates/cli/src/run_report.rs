@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use comfy_table::Table;
 use rumormill_core::Outcome;
 use rumormill_core::escape::terminal;
-use rumormill_core::explanation::Names;
+use rumormill_core::explanation::{Explanation, Names};
 use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::property::{Gap, label, labels};
 use rumormill_core::trace::Kind;
@@ -16,7 +17,7 @@ use serde::Serialize;
 use super::args::JsonArgs;
 use super::exit::INCONCLUSIVE;
 use super::interrupt::Interrupt;
-use super::search_report::next;
+use super::search_report::{inconclusive_line, next};
 use super::{Exit, output};
 
 /// The maximum number of faults that are named among those that never happened.
@@ -25,18 +26,20 @@ const NAMED_MAX: usize = 3;
 /// A run that has ended.
 pub(crate) struct Ended {
     pub(crate) file: RunFile,
-    /// The folder of its recording.
+    /// The folder of the recording.
     pub(crate) folder: Option<PathBuf>,
-    /// The file of its experiment.
+    /// The file of the experiment.
     pub(crate) saved_as: Option<PathBuf>,
     /// The number of peers that are down at the end, if the run has counted them.
     pub(crate) down: Option<u64>,
+    /// What the run has exercised, and the gaps in that evidence.
     pub(crate) assessment: Option<Assessment>,
+    /// The gaps that the experiment allows in a pass.
     pub(crate) allowed: Vec<Gap>,
-    /// Whether a nemesis has drawn its faults, which its concrete plan no longer shows.
+    /// Whether a nemesis has drawn the faults. The run's concrete plan no longer shows that.
     pub(crate) has_nemesis: bool,
     pub(crate) is_saved_failure: bool,
-    /// If it is a saved failure that has passed, what differs from the time when it was saved.
+    /// What has changed since the failure was saved. `None` unless the run is a saved failure that has now passed.
     pub(crate) changes: Option<Vec<String>>,
 }
 
@@ -72,56 +75,77 @@ struct Report<'a> {
 }
 
 impl Ended {
+    /// Prints the result, and returns the exit status.
     pub(crate) fn print(&self, json: JsonArgs, interrupt: &Interrupt) -> Exit {
-        let (file, outcome) = (&self.file, self.file.outcome.unwrap_or(Outcome::Failed));
-        let print = if json.json { output::note } else { output::line };
+        let file = &self.file;
+        let outcome = file.outcome.unwrap_or(Outcome::Failed);
         if json.json {
             output::json(&self.report(outcome));
-            file.error.iter().for_each(|error| output::note(error));
+            output::notes(&file.error);
         } else {
             print_summary(file, outcome, self.folder.as_deref(), self.assessment.as_ref(), self.down);
         }
         match outcome {
-            Outcome::Completed if file.error.is_none() => {}
-            Outcome::Stopped if interrupt.is_asked() => return Exit::Interrupted,
-            _ => return Exit::Failed,
+            Outcome::Completed if file.error.is_none() => {
+                self.judge_completed(if json.json { output::note } else { output::line })
+            }
+            Outcome::Stopped if interrupt.is_asked() => Exit::Interrupted,
+            _ => Exit::Failed,
         }
+    }
+
+    /// Decides whether a completed run counts as a pass, and passes any reservation to `print`.
+    fn judge_completed(&self, print: fn(&str)) -> Exit {
         if let Some(why) = self.inconclusive() {
-            print(&format!("{}: {why}", output::strong("inconclusive")));
+            print(&inconclusive_line(why));
             return INCONCLUSIVE;
         }
         if let Some(changes) = &self.changes {
-            print(&passes_once(changes, self.saved_as.as_deref()));
-        } else if let Some(why) = self.assessment.iter().flat_map(|it| &it.gaps).find(|it| it.gap == Gap::Idle) {
-            let has_programs = self.assessment.iter().any(|it| !it.summary.activity.unfinished.is_empty());
-            if has_programs && file.virtual_seconds == 0.0 && !self.allowed.contains(&Gap::Idle) {
+            print(&describe_single_pass(changes, self.saved_as.as_deref()));
+            return Exit::Success;
+        }
+        if !self.allowed.contains(&Gap::Idle)
+            && let Some(assessment) = &self.assessment
+            && let Some(idle) = assessment.gaps.iter().find(|why| why.gap == Gap::Idle)
+        {
+            let has_programs = !assessment.summary.activity.unfinished.is_empty();
+            if has_programs && self.file.virtual_seconds == 0.0 {
                 let why = "the run ended at 0 s, before its programs had done anything; give it clients, faults, or \
                            stop = time_limit(\"10s\")";
-                print(&format!("{}: {why}", output::strong("inconclusive")));
+                print(&inconclusive_line(why));
                 return INCONCLUSIVE;
             }
-            let cause = why.text.lines().next().unwrap_or_default().replace("every run", "the run");
-            (!self.allowed.contains(&Gap::Idle)).then(|| output::note(&format!("warning: {cause}")));
+            let cause = idle.text.lines().next().unwrap_or_default().replace("every run", "the run");
+            output::note(&format!("warning: {cause}"));
         }
         Exit::Success
     }
 
-    /// Returns why a run that has completed is no pass. A saved failure is shrunk, and may have too few calls for the
-    /// usual evidence; that must not keep the regression test of a fixed bug from passing. And a nemesis may leave the
-    /// calls of one seed no chance.
+    /// Returns why a completed run does not count as a pass, if it does not.
     fn inconclusive(&self) -> Option<&Inconclusive> {
-        let assessment = self.assessment.as_ref().filter(|_| self.file.outcome == Some(Outcome::Completed))?;
-        let may_lack_calls = self.changes.is_some() || self.has_nemesis;
-        let is_excused = may_lack_calls && assessment.summary.activity.runs.unrecovered == 0;
-        let is_unchecked = |why: &Inconclusive| why.has_checked_nothing() && self.changes.is_none();
-        let is_idle = |why: &Inconclusive| why.gap == Gap::Idle && self.changes.is_none();
-        assessment
-            .inconclusive(&self.allowed)
-            .filter(|why| !is_excused || why.gap == Gap::Undecided || is_unchecked(why) || is_idle(why))
+        if self.file.outcome != Some(Outcome::Completed) {
+            return None;
+        }
+        let assessment = self.assessment.as_ref()?;
+        let why = assessment.inconclusive(&self.allowed)?;
+        if why.gap == Gap::Undecided || assessment.summary.activity.runs.unrecovered > 0 {
+            return Some(why);
+        }
+        // A saved failure is shrunk, so it may have too few calls for the usual evidence. The regression test of a
+        // fixed bug must pass all the same.
+        if self.changes.is_some() {
+            return None;
+        }
+        // A nemesis may leave the calls of one seed no chance to succeed.
+        if self.has_nemesis && why.gap != Gap::Idle && !why.has_checked_nothing() {
+            return None;
+        }
+        Some(why)
     }
 
     fn report(&self, outcome: Outcome) -> Report<'_> {
-        let (file, summary) = (&self.file, self.assessment.as_ref().map(|assessment| &assessment.summary));
+        let file = &self.file;
+        let summary = self.assessment.as_ref().map(|assessment| &assessment.summary);
         Report {
             experiment: &file.experiment,
             mode: file.mode,
@@ -152,14 +176,31 @@ impl Ended {
     }
 }
 
-/// Returns the peers' names from a run that has just ended, or else from the explanation in its recording.
-fn names(folder: Option<&Path>, assessment: Option<&Assessment>) -> Names {
-    let stored = || Some(rumormill_trace::Run::at(folder?).ok()?.explanation()?.names);
-    assessment.map(|it| it.names.clone()).or_else(stored).unwrap_or_default()
+/// Returns the explanation that is stored with the recording in `folder`.
+pub(crate) fn stored_explanation(folder: &Path) -> Option<Explanation> {
+    rumormill_trace::Run::at(folder).ok()?.explanation()
 }
 
-/// Prints a violation with its time and peer. A text of several lines, such as a traceback, starts on its own line.
-pub(crate) fn violation(violation: &Violation, names: &Names) {
+/// Returns the peers' names from a run that has just ended, or else from the explanation in its recording.
+fn names(folder: Option<&Path>, assessment: Option<&Assessment>) -> Names {
+    if let Some(assessment) = assessment {
+        return assessment.names.clone();
+    }
+    match folder.and_then(stored_explanation) {
+        Some(explanation) => explanation.names,
+        None => Names::default(),
+    }
+}
+
+/// Prints each violation with its time and peer.
+pub(crate) fn print_violations(violations: &[Violation], names: &Names) {
+    for violation in violations {
+        output::line(&describe_violation(violation, names));
+    }
+}
+
+/// Formats a violation. A text of several lines, such as a traceback, starts on its own line.
+fn describe_violation(violation: &Violation, names: &Names) -> String {
     let Violation { property, at_s, event, peer, text } = violation;
     let place = output::quiet(&match (event, peer) {
         (Some(_), 0) => String::new(),
@@ -167,86 +208,125 @@ pub(crate) fn violation(violation: &Violation, names: &Names) {
         (None, _) => " (at the end of the run)".into(),
     });
     let head = format!("{} at {}", console::style(label(property)).red().bold(), output::seconds(*at_s));
-    output::line(&match terminal(&names.in_violation(text.trim())).to_string() {
-        text if text.is_empty() => format!("{head}: does not hold{place}"),
-        text if text.contains('\n') => format!("{head}{place}:\n{text}"),
-        text => format!("{head}: {text}{place}"),
-    });
+    let text = terminal(&names.in_violation(text.trim())).to_string();
+    if text.is_empty() {
+        format!("{head}: does not hold{place}")
+    } else if text.contains('\n') {
+        format!("{head}{place}:\n{text}")
+    } else {
+        format!("{head}: {text}{place}")
+    }
 }
 
-fn passes_once(changes: &[String], file: Option<&Path>) -> String {
-    let differs = match changes {
-        [] => "Nothing differs that was saved with it, so the code under test or a library has changed.".into(),
-        _ => format!("Since it was saved:{}", changes.iter().map(|it| format!("\n  {it}")).collect::<String>()),
-    };
-    let verify = file.map(|file| next::command("Test your fix", "verify", file, ""));
-    let verify = verify.map(|(purpose, line)| format!("\n{purpose}: {line}")).unwrap_or_default();
-    format!("This saved failure {}, which may be mere timing. {differs}{verify}", output::strong("passes this time"))
+/// Says that the saved failure in `file` has passed, what has changed since it was saved, and how to test a fix.
+fn describe_single_pass(changes: &[String], file: Option<&Path>) -> String {
+    let mut text = format!("This saved failure {}, which may be mere timing. ", output::strong("passes this time"));
+    if changes.is_empty() {
+        text += "Nothing differs that was saved with it, so the code under test or a library has changed.";
+    } else {
+        text += "Since it was saved:";
+        for change in changes {
+            text += &format!("\n  {change}");
+        }
+    }
+    if let Some(file) = file {
+        let (purpose, command) = next::command("Test your fix", "verify", file, "");
+        text += &format!("\n{purpose}: {command}");
+    }
+    text
 }
 
-/// Formats the number of checked and violated properties. A recording does not know which had anything to check.
+/// Formats the number of checked and violated properties. Only an assessment tells which had nothing to check.
 fn properties(file: &RunFile, assessment: Option<&Assessment>) -> String {
     let summary = assessment.map(|assessment| &assessment.summary);
-    let checked = summary.map_or(file.checks.len(), |it| it.properties.len() + it.vacuous.len());
-    let violated = file.violations.iter().map(|violation| &violation.property);
-    let violated = violated.collect::<BTreeSet<_>>().len();
-    let hold = match (violated, file.outcome, summary) {
-        (0, Some(Outcome::Completed | Outcome::TimeLimit), None) => "none violated".into(),
-        (0, Some(Outcome::Completed | Outcome::TimeLimit), Some(it)) if it.vacuous.is_empty() => "all hold".into(),
-        (0, Some(Outcome::Completed | Outcome::TimeLimit), Some(it)) => {
-            format!("{} hold; no evidence for {}", it.properties.len(), labels(&it.vacuous))
-        }
-        (0, ..) => "undecided, because the run did not finish".to_string(),
-        _ => format!("{violated} violated"),
+    let checked = match summary {
+        Some(summary) => summary.properties.len() + summary.vacuous.len(),
+        None => file.checks.len(),
     };
-    format!("{} checked, {hold}", output::count(checked as u64))
+    let violated: BTreeSet<_> = file.violations.iter().map(|violation| &violation.property).collect();
+    let verdict = if !violated.is_empty() {
+        format!("{} violated", violated.len())
+    } else if !matches!(file.outcome, Some(Outcome::Completed | Outcome::TimeLimit)) {
+        "undecided, because the run did not finish".into()
+    } else {
+        match summary {
+            None => "none violated".into(),
+            Some(summary) if summary.vacuous.is_empty() => "all hold".into(),
+            Some(summary) => format!("{} hold; no evidence for {}", summary.properties.len(), labels(&summary.vacuous)),
+        }
+    };
+    format!("{} checked, {verdict}", output::count(checked as u64))
 }
 
 /// Describes the faults that never happened, if there are any.
 fn missed_faults(file: &RunFile, names: &Names, assessment: Option<&Assessment>) -> Option<String> {
-    let faults = || file.plan.faults.iter().filter(|timed| !timed.fault.is_scaffolding());
-    let late = faults().filter(|timed| timed.at.as_secs_f64() > file.virtual_seconds).count();
-    let is_aimed = |timed: &&Timed| match timed.fault {
-        Fault::FaultPoint { .. } | Fault::Strike { .. } => timed.at.as_secs_f64() <= file.virtual_seconds,
-        _ => timed.fault.is_adaptive(),
-    };
-    let aimed: Vec<&Timed> = assessment.iter().flat_map(|it| &it.unapplied).filter(is_aimed).collect();
-    let named = aimed.iter().take(NAMED_MAX).map(|timed| format!("\n{}", names.in_fault(&timed.fault.to_string())));
-    let why = match (late, aimed.len()) {
+    let planned: Vec<&Timed> = file.plan.faults.iter().filter(|timed| !timed.fault.is_scaffolding()).collect();
+    let late = planned.iter().filter(|timed| timed.at.as_secs_f64() > file.virtual_seconds).count();
+    let mut untriggered = Vec::new();
+    if let Some(assessment) = assessment {
+        untriggered.extend(assessment.unapplied.iter().filter(|timed| has_waited_for_trigger(timed, file)));
+    }
+    let why = match (late, untriggered.len()) {
         (0, 0) => return None,
         (_, 0) => "the run ended first",
         (0, _) => "the role or moment did not occur",
         _ => "the run ended first, or the role or moment did not occur",
     };
-    let all = faults().count() + aimed.iter().filter(|timed| timed.fault.is_adaptive()).count();
-    Some(format!("{} of {all} never happened: {why}{}", late + aimed.len(), named.collect::<String>()))
+    // The concrete plan has an adaptive fault only if that has happened.
+    let total = planned.len() + untriggered.iter().filter(|timed| timed.fault.is_adaptive()).count();
+    let mut text = format!("{} of {total} never happened: {why}", late + untriggered.len());
+    for timed in untriggered.iter().take(NAMED_MAX) {
+        text += &format!("\n{}", names.in_fault(&timed.fault.to_string()));
+    }
+    Some(text)
 }
 
-/// Returns the rows that say what the clients and programs of a run have done.
-fn exercised(activity: &Activity, outcome: Outcome) -> Vec<(&'static str, String)> {
-    let operations = activity.operations.iter().map(|(kind, Operations { invoked, succeeded, failed, .. })| {
-        format!("{kind} {invoked} invoked, {succeeded} succeeded, {failed} failed")
-    });
-    let mut operations: Vec<String> = operations.collect();
+/// Whether a fault that was not applied has waited for a role or a moment, as opposed to being due after the run.
+fn has_waited_for_trigger(timed: &Timed, file: &RunFile) -> bool {
+    match timed.fault {
+        Fault::FaultPoint { .. } | Fault::Strike { .. } => timed.at.as_secs_f64() <= file.virtual_seconds,
+        _ => timed.fault.is_adaptive(),
+    }
+}
+
+/// Adds the rows that say what the clients and programs of a run have done.
+fn add_activity_rows(table: &mut Table, activity: &Activity, outcome: Outcome) {
+    let mut operations = Vec::new();
+    for (kind, Operations { invoked, succeeded, failed, .. }) in &activity.operations {
+        operations.push(format!("{kind} {invoked} invoked, {succeeded} succeeded, {failed} failed"));
+    }
     if activity.runs.with_calls > 0 && !activity.faults.is_empty() {
         let some = if activity.runs.with_success_after_faults > 0 { "some" } else { "none" };
         operations.push(format!("{some} succeeded after the last fault"));
     }
-    let [unfinished, ended] = [&activity.unfinished, &activity.ended].map(|it| Vec::from_iter(it.keys().cloned()));
-    let programs = [(unfinished, "had not finished"), (ended, "had no process left")];
+
+    let mut programs = Vec::new();
     // A violation cuts the programs short, and one that has crashed would be listed as unfinished.
-    let programs = programs.iter().filter(|(names, _)| !names.is_empty() && outcome != Outcome::Violated);
-    let programs: Vec<String> = programs.map(|(names, what)| format!("{} {what}", names.join(", "))).collect();
+    if outcome != Outcome::Violated {
+        for (hosts, state) in [(&activity.unfinished, "had not finished"), (&activity.ended, "had no process left")] {
+            if !hosts.is_empty() {
+                let names: Vec<&str> = hosts.keys().map(String::as_str).collect();
+                programs.push(format!("{} {state}", names.join(", ")));
+            }
+        }
+    }
+
     let omitted = activity.omitted.iter().cloned().collect();
-    let rows = [("operations", operations), ("programs", programs), ("kernel", omitted)].into_iter();
-    rows.filter(|(_, lines)| !lines.is_empty()).map(|(name, lines)| (name, lines.join("\n"))).collect()
+    for (label, lines) in [("operations", operations), ("programs", programs), ("kernel", omitted)] {
+        if !lines.is_empty() {
+            output::add_labelled_row(table, label, lines.join("\n"));
+        }
+    }
 }
 
 /// Counts the peers of a recording that have crashed and not restarted.
 fn down_in_recording(folder: &Path) -> Option<u64> {
     let summary = Summary::of(&rumormill_trace::Run::at(folder).ok()?);
-    let count = |wanted: Kind| summary.kinds.iter().find(|(kind, _)| *kind == wanted).map_or(0, |(_, count)| *count);
-    Some(count(Kind::Crashed).saturating_sub(count(Kind::Restarted)))
+    Some(events_of_kind(&summary, Kind::Crashed).saturating_sub(events_of_kind(&summary, Kind::Restarted)))
+}
+
+fn events_of_kind(summary: &Summary, wanted: Kind) -> u64 {
+    summary.kinds.iter().find(|(kind, _)| *kind == wanted).map_or(0, |(_, count)| *count)
 }
 
 /// Says how many peers meet a target. A crash erases a peer's progress, so a shortfall names the peers that are down.
@@ -259,80 +339,93 @@ fn met_by(&Target { met, peers, .. }: &Target, down: u64) -> String {
     }
 }
 
-/// Prints the human-readable summary of a run.
-pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&Path>, assessment: Option<&Assessment>) {
-    print_summary(file, outcome, folder, assessment, None);
-}
-
-fn print_summary(
+/// Prints the human-readable summary of a run. `down` is the number of peers that are down at the end, if known.
+pub(crate) fn print_summary(
     file: &RunFile,
     outcome: Outcome,
     folder: Option<&Path>,
     assessment: Option<&Assessment>,
-    down: Option<u64>,
+    mut down: Option<u64>,
 ) {
     // Reading a recording takes time, so it is read only to explain a shortfall.
     let has_shortfall = file.targets.values().any(|target| target.met < target.peers);
-    let down = down.or_else(|| down_in_recording(folder.filter(|_| has_shortfall)?)).unwrap_or(0);
-    let (virtual_time, wall) = (output::seconds(file.virtual_seconds), output::seconds(file.wall_seconds));
-    let peers = output::plural(file.peers.into(), "peer");
-    let how = format!("{} as {}, {peers}, seed {}", file.experiment, file.mode, file.seed);
-    output::line(&format!("{}  {}", output::strong(&terminal(&file.title).to_string()), output::quiet(&how)));
-    output::line(&format!(
-        "{} after {virtual_time}  {}",
-        output::outcome(outcome),
-        output::quiet(&format!("wall time {wall}"))
-    ));
+    if down.is_none() && has_shortfall {
+        down = folder.and_then(down_in_recording);
+    }
+    print_heading(file, outcome);
+
     let mut table = output::plain_table();
-    let mut row = |name: &str, value: String| _ = table.add_row([output::quiet_cell(name), value.into()]);
-    for (name, target) in file.targets.iter().filter(|(_, target)| target.peers > 0) {
-        row(name, met_by(target, down));
+    for (name, target) in &file.targets {
+        if target.peers > 0 {
+            output::add_labelled_row(&mut table, name, met_by(target, down.unwrap_or(0)));
+        }
     }
     if !file.checks.is_empty() {
-        row("properties", properties(file, assessment));
+        output::add_labelled_row(&mut table, "properties", properties(file, assessment));
     }
-    assessment.iter().flat_map(|it| exercised(&it.summary.activity, outcome)).for_each(|(name, text)| row(name, text));
+    if let Some(assessment) = assessment {
+        add_activity_rows(&mut table, &assessment.summary.activity, outcome);
+    }
     let names = names(folder, assessment);
-    missed_faults(file, &names, assessment).into_iter().for_each(|text| row("faults", text));
-    let Messages { sent, delivered, dropped, bytes, .. } = file.messages;
-    let (delivered, dropped) = (output::count(delivered), output::count(dropped));
-    row(
-        "sent",
-        format!(
-            "{}, {}; {delivered} delivered, {dropped} dropped",
-            output::plural(sent, "message"),
-            output::bytes(bytes)
-        ),
-    );
-    row(
-        "events",
-        format!(
-            "{}, {} per second",
-            output::count(file.events),
-            output::count((file.events as f64 / file.wall_seconds.max(1e-6)) as u64)
-        ),
-    );
-    if let Some(digest) = &file.digest {
-        row("digest", digest.clone());
+    if let Some(text) = missed_faults(file, &names, assessment) {
+        output::add_labelled_row(&mut table, "faults", text);
     }
-    if let Some(memory) = file.peak_memory_bytes {
-        row("memory", format!("{} peak", output::bytes(memory)));
-    }
-    if let Some(folder) = folder {
-        row("recorded", folder.display().to_string());
-    }
-    if file.trace_dropped > 0 {
-        row("not recorded", format!("{} events, dropped under load", output::count(file.trace_dropped)));
-    }
-    if file.trace_forgotten > 0 {
-        row(
-            "removed",
-            format!("the oldest {} events, to keep the recording small", output::count(file.trace_forgotten)),
-        );
-    }
+    add_statistics_rows(&mut table, file);
+    add_recording_rows(&mut table, file, folder);
     output::print(&table);
-    file.violations.iter().for_each(|it| violation(it, &names));
+
+    print_violations(&file.violations, &names);
     if let Some(error) = &file.error {
         output::error(&anyhow::anyhow!("{error}"));
+    }
+}
+
+/// Prints what was run, and how and when it ended.
+fn print_heading(file: &RunFile, outcome: Outcome) {
+    let title = output::strong(&terminal(&file.title).to_string());
+    let peers = output::plural(file.peers.into(), "peer");
+    let settings = format!("{} as {}, {peers}, seed {}", file.experiment, file.mode, file.seed);
+    output::line(&format!("{title}  {}", output::quiet(&settings)));
+
+    let virtual_time = output::seconds(file.virtual_seconds);
+    let wall_time = output::quiet(&format!("wall time {}", output::seconds(file.wall_seconds)));
+    output::line(&format!("{} after {virtual_time}  {wall_time}", output::outcome(outcome)));
+}
+
+/// Adds the rows for messages, events, the digest and memory.
+fn add_statistics_rows(table: &mut Table, file: &RunFile) {
+    let Messages { sent, delivered, dropped, bytes, .. } = file.messages;
+    let messages = format!(
+        "{}, {}; {} delivered, {} dropped",
+        output::plural(sent, "message"),
+        output::bytes(bytes),
+        output::count(delivered),
+        output::count(dropped)
+    );
+    output::add_labelled_row(table, "sent", messages);
+
+    let rate = (file.events as f64 / file.wall_seconds.max(1e-6)) as u64;
+    let events = format!("{}, {} per second", output::count(file.events), output::count(rate));
+    output::add_labelled_row(table, "events", events);
+    if let Some(digest) = &file.digest {
+        output::add_labelled_row(table, "digest", digest.clone());
+    }
+    if let Some(memory) = file.peak_memory_bytes {
+        output::add_labelled_row(table, "memory", format!("{} peak", output::bytes(memory)));
+    }
+}
+
+/// Adds the rows that say where the recording is, and which events it lacks.
+fn add_recording_rows(table: &mut Table, file: &RunFile, folder: Option<&Path>) {
+    if let Some(folder) = folder {
+        output::add_labelled_row(table, "recorded", folder.display().to_string());
+    }
+    if file.trace_dropped > 0 {
+        let text = format!("{} events, dropped under load", output::count(file.trace_dropped));
+        output::add_labelled_row(table, "not recorded", text);
+    }
+    if file.trace_forgotten > 0 {
+        let text = format!("the oldest {} events, to keep the recording small", output::count(file.trace_forgotten));
+        output::add_labelled_row(table, "removed", text);
     }
 }

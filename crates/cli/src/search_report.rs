@@ -1,4 +1,7 @@
 //! Prints the progress and result of a local or sharded search.
+//!
+//! A *finding* is all the failures with one cause. A search's *doubt* is the reason why it is inconclusive. The *table*
+//! has a row for each single fault that the search of a Compose file tries before its random ones.
 
 mod coverage;
 mod findings;
@@ -11,7 +14,7 @@ mod row_command;
 mod table;
 
 use rumormill_core::property::labels;
-use rumormill_run::{Failure, Found, Mutant, Step, TRIES_MAX, Table, Workbench};
+use rumormill_run::{Failure, Found, Mutant, Row, Step, TRIES_MAX, Table, Workbench};
 pub(crate) use rumormill_sim::search::shell_word;
 
 use rumormill_trace::{Finding, Trend};
@@ -26,6 +29,7 @@ pub(crate) use findings::previous as previous_findings;
 pub(crate) use progress::SearchBar;
 pub(crate) use row_command::RowCommand;
 
+/// Shows the progress of the shrinker on `bar`. Other steps of a search are ignored.
 pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
     if let Step::Shrinking { seed, tries, was, now } = step {
         bar.set(tries.into(), TRIES_MAX.into(), || {
@@ -39,7 +43,7 @@ pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
 
 /// Presents the result of a search.
 pub(crate) struct Reporter<'a> {
-    /// What was searched.
+    /// The title of the experiment that was searched.
     pub(crate) title: &'a str,
     pub(crate) command: RowCommand,
     pub(crate) args: &'a ReportArgs,
@@ -48,25 +52,27 @@ pub(crate) struct Reporter<'a> {
     pub(crate) workbench: &'a Workbench,
     pub(crate) interrupt: &'a Interrupt,
     pub(crate) budget: Budget,
-    /// Whether the search has printed its table when that was done.
+    /// Whether the table was already printed while the search ran.
     pub(crate) has_shown_table: bool,
 }
 
 impl Reporter<'_> {
+    /// Prints the result, writes the files that the options ask for, and returns the exit status.
     pub(crate) fn report(&self, found: &Found) -> CommandResult {
         self.report_with(found, &[])
     }
 
-    /// Writes the page of a pass again, once its mutants have been searched.
+    /// Rewrites the `--report` page of a search that passed, with the results of its mutants.
     pub(crate) fn add_to_page(&self, found: &Found, mutants: &[Mutant]) -> Result<(), crate::Failure> {
         let args = &self.args.findings;
+        let Some(path) = &args.report else { return Ok(()) };
         let findings = findings::all(found, &self.previous, &args.accept);
-        args.report.iter().try_for_each(|path| self.write_page(found, &findings, None, mutants, path))
+        self.write_page(found, &findings, None, mutants, path)
     }
 
-    /// Adds the searches of mutants to a report in JSON, and to the page.
+    /// Like [`Self::report`], but the JSON document and the page also have the results of `mutants`.
     pub(crate) fn report_with(&self, found: &Found, mutants: &[Mutant]) -> CommandResult {
-        found.snapshot_obstacles.iter().for_each(|text| output::note(text));
+        output::notes(&found.snapshot_obstacles);
         if found.code.is_given_up && found.nondeterminism.is_none() {
             output::note(coverage::GIVEN_UP);
         }
@@ -75,28 +81,41 @@ impl Reporter<'_> {
         let doubt = doubt(found, &findings);
         if self.args.json.json {
             self.print_json(found, &findings, mutants);
-            doubt.iter().for_each(|why| output::note(&format!("{}: {why}", output::strong("inconclusive"))));
+            if let Some(why) = doubt {
+                output::note(&inconclusive_line(why));
+            }
         } else {
-            found.table.iter().filter(|_| !self.has_shown_table).for_each(|table| print_table(table, &self.command));
+            if let Some(table) = &found.table
+                && !self.has_shown_table
+            {
+                print_table(table, &self.command);
+            }
             self.print_details(found);
-            print_result(found, &findings, doubt.as_deref());
+            print_result(found, &findings, doubt);
         }
         former::explain_unaccepted(&found.causes, &findings, &args.accept);
-        found.unsaved.iter().for_each(|problem| print_unsaved(problem));
-        // An interruption has ended the search, and must not cost its report.
+        if let Some(problem) = &found.unsaved {
+            print_unsaved(problem);
+        }
+
+        // The files are written after an interrupt too, so that the work until then is not lost.
         let is_interrupted = found.cancelled || self.interrupt.is_asked();
         if let Some(path) = &args.junit {
-            let doubt = doubt.clone().or(is_interrupted.then(|| "the search was interrupted".into()));
+            let doubt = if doubt.is_none() && is_interrupted { Some("the search was interrupted") } else { doubt };
             output::write_text(path, &findings::junit(self.title, found, &findings, doubt))?;
         }
         if let Some(path) = &args.report {
-            self.write_page(found, &findings, doubt.as_deref(), mutants, path)?;
+            self.write_page(found, &findings, doubt, mutants, path)?;
         }
-        Ok(match doubt {
-            _ if is_interrupted => Exit::Interrupted,
-            _ if findings.iter().any(findings::is_open) => Exit::Failed,
-            Some(_) => INCONCLUSIVE,
-            None => Exit::Success,
+
+        Ok(if is_interrupted {
+            Exit::Interrupted
+        } else if findings.iter().any(findings::is_open) {
+            Exit::Failed
+        } else if doubt.is_some() {
+            INCONCLUSIVE
+        } else {
+            Exit::Success
         })
     }
 
@@ -106,26 +125,32 @@ impl Reporter<'_> {
             document["mutants"] = serde_json::json!(mutants);
         }
         document["findings"] = serde_json::json!(findings);
-        for (table, (index, row)) in
-            found.table.iter().flat_map(|it| std::iter::repeat(it).zip(it.rows.iter().enumerate()))
-        {
-            document["table"]["rows"][index]["command"] = self.command.of(table, row).into();
+        if let Some(table) = &found.table {
+            for (index, row) in table.rows.iter().enumerate() {
+                document["table"]["rows"][index]["command"] = self.command.of(table, row).into();
+            }
         }
         output::json(&document);
     }
 
-    /// Prints what `--verbose` and `--steps` ask for. It comes first, so that the screen ends with the result.
+    /// Prints what `--verbose` and `--steps` ask for. The details come first, so that the output ends with the result.
     fn print_details(&self, found: &Found) {
         let args = &self.args.findings;
-        let mut sections = Vec::from_iter(args.verbose.then(|| counters(found)));
-        for failure in findings::failures(found) {
-            sections.extend(args.verbose.then(|| shrinking(failure)));
-            sections.extend(args.steps.then(|| failure.explanation.join("\n")));
+        if args.verbose {
+            output::line(&format!("{}\n", counters(found)));
         }
-        sections.iter().for_each(|section| output::line(&format!("{section}\n")));
+        for failure in findings::failures(found) {
+            if args.verbose {
+                output::line(&format!("{}\n", shrinking_summary(failure)));
+            }
+            if args.steps {
+                output::line(&format!("{}\n", failure.explanation.join("\n")));
+            }
+        }
     }
 }
 
+/// Prints the table, and the command that replays one of its rows as an example.
 pub(crate) fn print_table(table: &Table, command: &RowCommand) {
     let failing = table.rows.iter().find(|row| row.failure.is_some());
     // The first row has no fault, and so makes a poor example.
@@ -135,62 +160,89 @@ pub(crate) fn print_table(table: &Table, command: &RowCommand) {
     output::line(&format!("replay a row by its fault, as in\n\n    {}\n", command.of(table, example)));
 }
 
-/// Says why a search without an open finding is no pass.
-fn doubt(found: &Found, findings: &[Finding]) -> Option<String> {
-    let is_all_accepted = !found.causes.is_empty() && !findings.iter().any(findings::is_open);
-    let is_masked = is_all_accepted && found.held == 0;
-    let masked = is_masked.then(|| "every seed has ended in an accepted failure, which may hide others".into());
-    found.inconclusive.as_ref().map(|why| why.text.clone()).or(masked)
-}
-
-fn print_result(found: &Found, findings: &[Finding], doubt: Option<&str>) {
-    untried(found).iter().for_each(|text| output::line(text));
-    match (findings, &found.failure, &found.nondeterminism) {
-        ([only], Some(failure), _) if findings::is_open(only) && only.trend == Trend::New => {
-            print_screen(&failure.screen);
-            (only.count > 1)
-                .then(|| output::line(&format!("It has failed in {} of {} runs.", only.count, findings::runs(found))));
-            next::print(&only.commands);
-        }
-        ([_], None, Some(differing)) => {
-            output::line(&format!("{}: seed {}: {}", failed(), differing.seed, differing.text))
-        }
-        _ if found.causes.is_empty() => {
-            output::line(&output::strong(&headline(found, findings)));
-            pass::lines(found).iter().for_each(|line| output::line(line));
-            let gone = findings.iter().map(|finding| format!("Gone since the last report: {}", finding.name));
-            gone.chain(basis(found)).for_each(|line| output::line(&line));
-            if doubt.is_none() && !found.cancelled {
-                output::line(
-                    "A rarer bug needs a longer search: give it more time with --time-budget, such as 10m or 8h.",
-                );
-            }
-        }
-        _ => {
-            print_screen(&[headline(found, findings)]);
-            cut_short(found).iter().for_each(|text| output::line(text));
-            findings::print(found, findings);
-        }
+/// Returns why the search is inconclusive, if it is.
+fn doubt<'a>(found: &'a Found, findings: &[Finding]) -> Option<&'a str> {
+    if let Some(why) = &found.inconclusive {
+        return Some(&why.text);
     }
-    doubt
-        .iter()
-        .filter(|_| !found.cancelled)
-        .for_each(|why| output::line(&format!("{}: {why}", output::strong("inconclusive"))));
-    found.storm.iter().for_each(|file| next::print(&[next::command("Run it again", "run", file, "")]));
+    let are_all_accepted = !found.causes.is_empty() && !findings.iter().any(findings::is_open);
+    if are_all_accepted && found.held == 0 {
+        return Some("every seed has ended in an accepted failure, which may hide others");
+    }
+    None
 }
 
-fn failed() -> impl std::fmt::Display {
+/// Formats the line that says why a search or a run is inconclusive.
+pub(crate) fn inconclusive_line(why: impl std::fmt::Display) -> String {
+    format!("{}: {why}", output::strong("inconclusive"))
+}
+
+/// Prints the verdict: a single new failure in full, a pass with its evidence, or else a list of the findings.
+fn print_result(found: &Found, findings: &[Finding], doubt: Option<&str>) {
+    output::lines(untried_rows(found));
+    if let [only] = findings
+        && let Some(failure) = &found.failure
+        && findings::is_open(only)
+        && only.trend == Trend::New
+    {
+        print_screen(&failure.screen);
+        if only.count > 1 {
+            output::line(&format!("It has failed in {} of {} runs.", only.count, findings::runs(found)));
+        }
+        next::print(&only.commands);
+    } else if findings.len() == 1
+        && found.failure.is_none()
+        && let Some(nondeterminism) = &found.nondeterminism
+    {
+        output::line(&format!("{}: seed {}: {}", failed_label(), nondeterminism.seed, nondeterminism.text));
+    } else if found.causes.is_empty() {
+        print_no_failure(found, findings, doubt);
+    } else {
+        print_screen(&[headline(found, findings)]);
+        output::lines(unfinished_shrinking(found));
+        findings::print(found, findings);
+    }
+
+    if let Some(why) = doubt
+        && !found.cancelled
+    {
+        output::line(&inconclusive_line(why));
+    }
+    if let Some(file) = &found.storm {
+        next::print(&[next::command("Run it again", "run", file, "")]);
+    }
+}
+
+/// Prints the result of a search in which no run failed. Its only findings are those that are gone.
+fn print_no_failure(found: &Found, findings: &[Finding], doubt: Option<&str>) {
+    output::line(&output::strong(&headline(found, findings)));
+    output::lines(pass::lines(found));
+    for finding in findings {
+        output::line(&format!("Gone since the last report: {}", finding.name));
+    }
+    if found.table.is_some()
+        && let Some(adds) = found.summary.activity.operations.get("add")
+    {
+        output::line(&format!("{} of {} creates were acknowledged", adds.succeeded, adds.invoked));
+    }
+    output::lines(&found.basis);
+    if doubt.is_none() && !found.cancelled {
+        output::line("A rarer bug needs a longer search: give it more time with --time-budget, such as 10m or 8h.");
+    }
+}
+
+fn failed_label() -> impl std::fmt::Display {
     console::style("FAILED").red().bold()
 }
 
-/// Prints the lines of a failure, with its first word in colour.
+/// Prints the short explanation of a failure, with the leading `FAILED` in colour.
 pub(crate) fn print_screen(lines: &[String]) {
-    for (index, line) in lines.iter().enumerate() {
-        match line.strip_prefix("FAILED").filter(|_| index == 0) {
-            Some(rest) => output::line(&format!("{}{rest}", failed())),
-            None => output::line(line),
-        }
+    let Some((first, others)) = lines.split_first() else { return };
+    match first.strip_prefix("FAILED") {
+        Some(rest) => output::line(&format!("{}{rest}", failed_label())),
+        None => output::line(first),
     }
+    output::lines(others);
 }
 
 /// Says in one line what a search has found.
@@ -198,55 +250,76 @@ fn headline(found: &Found, findings: &[Finding]) -> String {
     if !found.causes.is_empty() {
         return findings::headline(found, findings);
     }
-    let rows = found.table.as_ref().map_or(&[][..], |table| &table.rows);
-    let failing = rows.iter().filter(|row| row.failure.is_some()).count();
+    let rows = table_rows(found);
     let all_rows = output::plural(rows.len() as u64, "row");
+    let failed_rows = rows.iter().filter(|row| row.failure.is_some()).count();
+    if found.cancelled && failed_rows > 0 {
+        return format!("Interrupted: {failed_rows} of {all_rows} failed");
+    }
     let runs = output::plural(findings::runs(found), "run");
-    let parts =
-        if rows.is_empty() { seeds(found) } else { format!("{all_rows}, and {} with random faults", seeds(found)) };
-    match (found.cancelled, &found.inconclusive) {
-        (true, _) if failing > 0 => format!("Interrupted: {failing} of {all_rows} failed"),
-        (true, _) => format!("Interrupted, with no failure in {runs} ({parts})"),
-        (false, Some(_)) => format!("No verdict after {runs} ({parts})"),
-        (false, None) => format!("No failure in {runs} ({parts})"),
+    let seeds = completed_seeds(found);
+    let parts = if rows.is_empty() { seeds } else { format!("{all_rows}, and {seeds} with random faults") };
+    if found.cancelled {
+        format!("Interrupted, with no failure in {runs} ({parts})")
+    } else if found.inconclusive.is_some() {
+        format!("No verdict after {runs} ({parts})")
+    } else {
+        format!("No failure in {runs} ({parts})")
     }
 }
 
-/// Counts the findings for which the time has not sufficed.
-fn cut_short(found: &Found) -> Option<String> {
-    let count = findings::failures(found).filter(|failure| failure.cut_short).count() as u64;
-    (count > 0).then(|| format!("The time was up while shrinking {}.", output::plural(count, "finding")))
+/// Returns the rows of the table, or none if the search has no table.
+fn table_rows(found: &Found) -> &[Row] {
+    match &found.table {
+        Some(table) => &table.rows,
+        None => &[],
+    }
 }
 
-/// Counts the rows that the table lacks.
-fn untried(found: &Found) -> Option<String> {
-    let table = found.table.as_ref().filter(|table| !table.untried.is_empty())?;
+/// Says for how many findings the time ran out during shrinking, if it did for any.
+fn unfinished_shrinking(found: &Found) -> Option<String> {
+    let count = findings::failures(found).filter(|failure| failure.cut_short).count() as u64;
+    if count == 0 {
+        return None;
+    }
+    Some(format!("The time was up while shrinking {}.", output::plural(count, "finding")))
+}
+
+/// Says how many rows of the table were not tried, if there are any.
+fn untried_rows(found: &Found) -> Option<String> {
+    let table = found.table.as_ref()?;
+    let example = table.untried.first()?;
     let is_out_of_time =
         !found.cancelled && found.inconclusive.is_none() && table.rows.iter().all(|row| row.failure.is_none());
     let advice = if is_out_of_time { "; raise --time-budget" } else { "" };
     let rows = output::plural(table.untried.len() as u64, "more row");
-    Some(format!("{rows} not tried, such as `{}`{advice}", table.untried[0]))
+    Some(format!("{rows} not tried, such as `{example}`{advice}"))
 }
 
 /// Says where a failure was found, and how far it has shrunk.
-fn shrinking(failure: &Failure) -> String {
-    let branch =
-        failure.branched_at_s.map(|time| format!(" in a branch with other faults from {} on", output::seconds(time)));
-    // Expanding a rate of faults into single ones can raise their number.
-    let size = |now: usize, was: usize| if was > now { format!("{now} (from {was})") } else { now.to_string() };
+fn shrinking_summary(failure: &Failure) -> String {
+    let branch = match failure.branched_at_s {
+        Some(time) => format!(" in a branch with other faults from {} on", output::seconds(time)),
+        None => String::new(),
+    };
     format!(
-        "seed {}: {}{}; shrunk in {} runs ({}) to peers: {}, plan entries: {}",
+        "seed {}: {}{branch}; shrunk in {} runs ({}) to peers: {}, plan entries: {}",
         failure.seed,
         output::outcome(failure.outcome),
-        branch.unwrap_or_default(),
         failure.tries,
         if failure.minimal { "none can go" } else { "stopped early" },
-        size(failure.now.peers as usize, failure.was.peers as usize),
-        size(failure.now.faults, failure.was.faults),
+        shrunk_size(failure.now.peers as usize, failure.was.peers as usize),
+        shrunk_size(failure.now.faults, failure.was.faults),
     )
 }
 
-/// Prints why a finding, which has been printed, has no file.
+/// Formats a size after shrinking, with the size before if that was larger. A size can also grow, because the shrinker
+/// expands a rate of faults into single ones.
+fn shrunk_size(now: usize, was: usize) -> String {
+    if was > now { format!("{now} (from {was})") } else { now.to_string() }
+}
+
+/// Prints why the failure that was just reported could not be saved.
 pub(crate) fn print_unsaved(problem: &str) {
     output::note(&format!("error: the failure is not saved: {problem}. Choose another folder with --failures"));
 }
@@ -257,26 +330,25 @@ pub(crate) fn program() -> String {
 }
 
 /// Formats the number of completed seeds and branches.
-fn seeds(found: &Found) -> String {
-    let branches = Some(found.summary.branches).filter(|branches| *branches > 0);
-    let branches = branches.map(|count| format!(" and {} branches", output::count(count))).unwrap_or_default();
-    output::plural(found.held, "seed") + &branches
+fn completed_seeds(found: &Found) -> String {
+    let seeds = output::plural(found.held, "seed");
+    match found.summary.branches {
+        0 => seeds,
+        branches => format!("{seeds} and {} branches", output::count(branches)),
+    }
 }
 
-/// Returns what the pass of a Compose file rests on.
-fn basis(found: &Found) -> Vec<String> {
-    let adds = found.summary.activity.operations.get("add").filter(|_| found.table.is_some());
-    let creates = adds.map(|adds| format!("{} of {} creates were acknowledged", adds.succeeded, adds.invoked));
-    creates.into_iter().chain(found.basis.iter().cloned()).collect()
-}
-
+/// Returns the counters that `--verbose` prints: seeds, properties, activity, and faults that never happened.
 fn counters(found: &Found) -> String {
-    let mut lines = vec![format!("{} completed", seeds(found))];
-    lines.extend((!found.checked.is_empty()).then(|| format!("checked: {}", labels(&found.checked))));
+    let mut lines = vec![format!("{} completed", completed_seeds(found))];
+    if !found.checked.is_empty() {
+        lines.push(format!("checked: {}", labels(&found.checked)));
+    }
     lines.push(found.summary.exercised());
-    let (planned, missed) = (found.faults_planned, found.faults_planned.saturating_sub(found.faults_applied));
+    let missed = found.faults_planned.saturating_sub(found.faults_applied);
     if missed > 0 {
-        let (missed, planned) = (output::count(missed), output::plural(planned, "planned fault"));
+        let missed = output::count(missed);
+        let planned = output::plural(found.faults_planned, "planned fault");
         lines.push(format!(
             "{missed} of {planned} never happened: the run ended first, or the role or moment did not occur"
         ));

@@ -7,15 +7,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 
+use anyhow::Context as _;
 use rumormill_experiment::{Problem, Problems};
 use rumormill_lab_server::networks::{JoinRequest, Network, Networks};
 use rumormill_lab_server::server::{
     LabOptions, LabStartError, NamedService, ServiceAddress, ServiceKind, ServiceOptions, Serving, serve,
 };
 use rumormill_run::{Mode, Order, Workbench};
-use tokio::sync::Notify;
 
-use super::interrupt::Interrupt;
 use super::run::pace_for_watching;
 use super::{CommandResult, Context, Exit, Failure, Folders, Run, output};
 
@@ -61,7 +60,8 @@ impl Run for LabArgs {
         let named: Vec<NamedService> = stores.chain(trackers).collect();
         let first = named.first().copied();
         let services = ServiceOptions { named, ..ServiceOptions::default() };
-        let (mut workbench, mut order) = (with_compose_file(context.workbench()?), None);
+        let mut workbench = with_compose_file(context.workbench()?);
+        let mut order = None;
         if let Some(file) = &self.file {
             workbench = workbench.open(file)?;
             let experiment = workbench.gallery.find(file)?;
@@ -84,10 +84,9 @@ impl Run for LabArgs {
                 None => serving.address(),
             };
             if let Some(path) = &self.token_file {
-                let failed = |error| {
-                    Failure::input(anyhow::Error::new(error).context(format!("cannot write {}", path.display())))
-                };
-                write_token(path, serving.token()).map_err(failed)?;
+                write_token(path, serving.token())
+                    .with_context(|| format!("cannot write {}", path.display()))
+                    .map_err(Failure::Input)?;
             }
             output::line(&format!("the lab is at {}", output::strong(&address)));
             if let Some(reporter) = serving.reporter() {
@@ -140,7 +139,10 @@ pub struct NetworkSource(pub fn() -> Arc<dyn Networks>);
 inventory::collect!(NetworkSource);
 
 fn networks() -> Arc<dyn Networks> {
-    inventory::iter::<NetworkSource>().next().map_or_else(|| Arc::new(NoNetworks) as _, |source| (source.0)())
+    match inventory::iter::<NetworkSource>().next() {
+        Some(NetworkSource(create)) => create(),
+        None => Arc::new(NoNetworks),
+    }
 }
 
 /// The fallback when no [`NetworkSource`] is registered.
@@ -175,17 +177,14 @@ async fn start(serving: &Serving, order: Order) -> Result<String, Failure> {
     }
 }
 
+/// Starts a lab, calls `begin` with it, and serves until the user interrupts the command.
 fn until_stopped(options: LabOptions, begin: impl AsyncFnOnce(&Serving) -> Result<(), Failure>) -> CommandResult {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(Failure::run)?;
     runtime.block_on(async {
         let serving = serve(options).await.map_err(Failure::input)?;
-        let (interrupt, requested) = (Interrupt::listen(), Arc::new(Notify::new()));
-        interrupt.tell({
-            let requested = Arc::clone(&requested);
-            move || requested.notify_one()
-        });
+        let stop_requested = crate::node::shutdown_signal();
         begin(&serving).await?;
-        requested.notified().await;
+        stop_requested.notified().await;
         output::note("stopping the runs");
         if !serving.stop().await {
             output::note("a run did not stop in time; its processes exit with this one");
@@ -215,9 +214,13 @@ fn open(address: &str) {
         _ if std::env::var_os("DISPLAY").or(std::env::var_os("WAYLAND_DISPLAY")).is_none() => return,
         _ => ("xdg-open", &[]),
     };
-    let quiet = || Stdio::null();
-    let opened =
-        Command::new(program).args(arguments).arg(address).stdin(quiet()).stdout(quiet()).stderr(quiet()).spawn();
+    let opened = Command::new(program)
+        .args(arguments)
+        .arg(address)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn();
     if let Ok(mut browser) = opened {
         // Reap the child so that it does not become a zombie.
         std::thread::spawn(move || browser.wait());

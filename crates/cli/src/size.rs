@@ -1,14 +1,25 @@
 //! Parses human-readable byte sizes.
 
+/// The error for a text that is not a size in the accepted range.
+#[derive(Debug, thiserror::Error)]
+#[error("write for example 500MB or 2GB, and at least 1MB")]
+pub struct InvalidSize;
+
 /// Parses a recording's size limit, such as `500MB`. The minimum is 1 MB; below that, segment headers would dominate.
-pub fn recording(text: &str) -> Result<u64, String> {
-    let (number, factor) = [("GB", 1e9), ("MB", 1e6), ("", 1.0)]
-        .into_iter()
-        .find_map(|(unit, factor)| Some((text.trim().strip_suffix(unit)?.trim(), factor)))
-        .unwrap_or_default();
-    let bytes = number.parse::<f64>().map(|number| number * factor);
-    let bytes = bytes.ok().filter(|bytes| (1e6..=1e15).contains(bytes));
-    bytes.map(|bytes| bytes as u64).ok_or_else(|| "write for example 500MB or 2GB, and at least 1MB".into())
+pub fn recording(text: &str) -> Result<u64, InvalidSize> {
+    let text = text.trim();
+    let (number, factor) = if let Some(number) = text.strip_suffix("GB") {
+        (number, 1e9)
+    } else if let Some(number) = text.strip_suffix("MB") {
+        (number, 1e6)
+    } else {
+        (text, 1.0)
+    };
+    let bytes = number.trim().parse::<f64>().map_err(|_| InvalidSize)? * factor;
+    if !(1e6..=1e15).contains(&bytes) {
+        return Err(InvalidSize);
+    }
+    Ok(bytes as u64)
 }
 
 #[cfg(test)]

@@ -2,15 +2,19 @@
 
 use std::path::Path;
 
-use comfy_table::Cell;
 use rumormill_experiment::Problem;
-use rumormill_run::{Measure, RunOfSweep, Sweep, Swept};
+use rumormill_run::{Point, RunOfSweep, Sweep, Swept};
 
 use super::interrupt::Interrupt;
 use super::{CommandResult, Exit, JsonArgs, output, write_text};
 
+/// The maximum number of values in a range.
 const VALUES_MAX: usize = 1_000;
 
+/// The maximum number of failing seeds that are listed for one value.
+const SEEDS_LISTED_MAX: usize = 20;
+
+/// Prints the result of a sweep, writes its CSV file if one is wanted, and returns the exit status.
 pub(crate) fn report(
     sweep: &Sweep,
     runs: &[RunOfSweep],
@@ -27,11 +31,13 @@ pub(crate) fn report(
     } else {
         show(&swept);
     }
-    match swept.points.iter().all(|point| point.failing.is_empty()) {
-        _ if interrupt.is_asked() => Ok(Exit::Interrupted),
-        true => Ok(Exit::Success),
-        false => Ok(Exit::Failed),
-    }
+    Ok(if interrupt.is_asked() {
+        Exit::Interrupted
+    } else if swept.points.iter().all(|point| point.failing.is_empty()) {
+        Exit::Success
+    } else {
+        Exit::Failed
+    })
 }
 
 /// Prints the means and standard deviations, and the failing seeds.
@@ -43,59 +49,70 @@ fn show(swept: &Swept) {
         [parameter, "completed", "virtual time", "sent per peer", "bytes per peer", "dropped", "events", "wall time"];
     let mut table = output::table(&head, &[0, 1, 2, 3, 4, 5, 6, 7]);
     for point in &swept.points {
-        let spread = |name: &str, word: fn(f64) -> String| {
-            point.measures.get(name).map_or_else(|| "-".into(), |measure| spread(measure, word))
-        };
         let completed = point.outcomes.get("completed").copied().unwrap_or(0);
-        let row = [
-            shown(&point.value),
+        table.add_row([
+            output::unquoted(&point.value),
             format!("{completed} of {}", point.done),
-            spread("virtual_seconds", output::seconds),
-            spread("messages_per_peer", format_number),
-            spread("bytes_per_peer", |bytes| output::bytes(bytes as u64)),
-            spread("messages_dropped", format_number),
-            spread("events", format_number),
-            spread("wall_seconds", output::seconds),
-        ];
-        table.add_row(row.map(Cell::new));
+            mean_and_deviation(point, "virtual_seconds", output::seconds),
+            mean_and_deviation(point, "messages_per_peer", format_number),
+            mean_and_deviation(point, "bytes_per_peer", |bytes| output::bytes(bytes as u64)),
+            mean_and_deviation(point, "messages_dropped", format_number),
+            mean_and_deviation(point, "events", format_number),
+            mean_and_deviation(point, "wall_seconds", output::seconds),
+        ]);
     }
     output::print(&table);
     show_gauges(swept);
-    for point in swept.points.iter().filter(|point| !point.failing.is_empty()) {
-        let seeds: Vec<String> = point.failing.iter().take(20).map(u64::to_string).collect();
-        let more = if point.failing.len() > 20 { ", …" } else { "" };
-        let outcomes = point.outcomes.iter().filter(|(outcome, _)| **outcome != "completed");
-        let how: Vec<String> = outcomes.map(|(outcome, count)| format!("{count} {outcome}")).collect();
-        let (value, seeds) = (shown(&point.value), seeds.join(", "));
-        output::line(&format!("{parameter} = {value}: {} (seed {seeds}{more})", how.join(", ")));
+    for point in &swept.points {
+        if !point.failing.is_empty() {
+            output::line(&format!("{parameter} = {}: {}", output::unquoted(&point.value), describe_failures(point)));
+        }
     }
+}
+
+/// Counts the outcomes of the runs that failed with one value, and lists their seeds.
+fn describe_failures(point: &Point) -> String {
+    let mut outcomes = Vec::new();
+    for (outcome, count) in &point.outcomes {
+        if *outcome != "completed" {
+            outcomes.push(format!("{count} {outcome}"));
+        }
+    }
+    let seeds: Vec<String> = point.failing.iter().take(SEEDS_LISTED_MAX).map(u64::to_string).collect();
+    let more = if point.failing.len() > SEEDS_LISTED_MAX { ", …" } else { "" };
+    format!("{} (seed {}{more})", outcomes.join(", "), seeds.join(", "))
 }
 
 /// Prints the peers' gauges in a table of their own, because the set of gauges depends on the protocol.
 fn show_gauges(swept: &Swept) {
-    let is_gauge = |name: &&String| {
-        swept.points.iter().any(|point| point.measures.get(*name).is_some_and(|measure| measure.unit.is_empty()))
-    };
-    let gauges: Vec<&String> = swept.measures.iter().filter(is_gauge).collect();
+    let gauges: Vec<&str> = swept.measures.iter().map(String::as_str).filter(|name| is_gauge(swept, name)).collect();
     if gauges.is_empty() {
         return;
     }
     output::line(&format!("\n{}", output::quiet("final metrics, mean over peers")));
-    let head: Vec<&str> = std::iter::once(&swept.parameter).chain(gauges.iter().copied()).map(String::as_str).collect();
-    let mut table = output::table(&head, &(0..head.len()).collect::<Vec<_>>());
+    let mut head = vec![swept.parameter.as_str()];
+    head.extend(&gauges);
+    let mut table = output::table(&head, &Vec::from_iter(0..head.len()));
     for point in &swept.points {
-        let cell =
-            |name: &&String| point.measures.get(*name).map_or_else(|| "-".into(), |of| spread(of, format_number));
-        table.add_row(std::iter::once(shown(&point.value)).chain(gauges.iter().map(cell)).map(Cell::new));
+        let mut row = vec![output::unquoted(&point.value)];
+        row.extend(gauges.iter().map(|name| mean_and_deviation(point, name, format_number)));
+        table.add_row(row);
     }
     output::print(&table);
 }
 
-fn spread(measure: &Measure, word: fn(f64) -> String) -> String {
-    if measure.values.len() < 2 {
-        return word(measure.mean);
+/// Whether a measure is one of the protocol's gauges, which have no unit.
+fn is_gauge(swept: &Swept, name: &str) -> bool {
+    swept.points.iter().filter_map(|point| point.measures.get(name)).any(|measure| measure.unit.is_empty())
+}
+
+/// Formats the mean of the measure `name`, with its standard deviation if there were several runs.
+fn mean_and_deviation(point: &Point, name: &str, format: fn(f64) -> String) -> String {
+    match point.measures.get(name) {
+        None => "-".into(),
+        Some(measure) if measure.values.len() < 2 => format(measure.mean),
+        Some(measure) => format!("{} ± {}", format(measure.mean), format(measure.sd)),
     }
-    format!("{} ± {}", word(measure.mean), word(measure.sd))
 }
 
 /// Formats a number as an integer, or with one decimal if it is fractional and below 100.
@@ -103,31 +120,32 @@ fn format_number(number: f64) -> String {
     if number < 100.0 && number.fract() != 0.0 { format!("{number:.1}") } else { output::count(number.round() as u64) }
 }
 
-fn shown(value: &serde_json::Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_string)
-}
-
 /// Parses a parameter's name and values, as in `peers=10,100,1000` or `loss=0..0.5:0.1`.
 pub(crate) fn points(spec: &str) -> Result<(String, Vec<serde_json::Value>), Problem> {
-    let wrong =
-        |message: String| Problem::field("sweep", message).next("for example: peers=10,100,1000 or loss=0..0.5:0.1");
     let Some((name, list)) = spec.split_once('=') else {
-        return Err(wrong(format!("\"{spec}\" has no \"=\"")));
+        return Err(invalid(format!("\"{spec}\" has no \"=\"")));
     };
     let mut points = Vec::new();
     for part in parts(list) {
-        match range(part).map_err(&wrong)? {
+        match range(part)? {
             Some(range) => points.extend(range),
-            None if part.is_empty() => return Err(wrong("a value is missing".into())),
+            None if part.is_empty() => return Err(invalid("a value is missing".into())),
             None => points.push(part.into()),
         }
     }
     Ok((name.trim().replace('-', "_"), points))
 }
 
+/// Returns the error for a malformed value of `--sweep`.
+fn invalid(message: String) -> Problem {
+    Problem::field("sweep", message).next("for example: peers=10,100,1000 or loss=0..0.5:0.1")
+}
+
 /// Splits at commas outside parentheses and brackets, because expressions may contain commas.
 fn parts(list: &str) -> Vec<&str> {
-    let (mut depth, mut start, mut parts) = (0_u32, 0, Vec::new());
+    let mut parts = Vec::new();
+    let mut depth = 0_u32;
+    let mut start = 0;
     for (place, letter) in list.char_indices() {
         match letter {
             '(' | '[' => depth += 1,
@@ -143,28 +161,47 @@ fn parts(list: &str) -> Vec<&str> {
     parts
 }
 
+/// A number in a range, with the precision in which it was written.
+struct Decimal {
+    value: f64,
+    /// The number of digits after the point.
+    places: usize,
+}
+
+impl Decimal {
+    /// Parses `text`, which is one of the numbers in `range`.
+    fn parse(text: &str, range: &str) -> Result<Self, Problem> {
+        let text = text.trim();
+        let places = text.split_once('.').map_or(0, |(_, fraction)| fraction.len());
+        match text.parse::<f64>() {
+            Ok(value) if value.is_finite() => Ok(Self { value, places }),
+            _ => Err(invalid(format!("\"{text}\" in the range \"{range}\" is not a number"))),
+        }
+    }
+}
+
 /// Expands the inclusive range `first..last:step`. Returns `None` if `part` is not a range.
-fn range(part: &str) -> Result<Option<Vec<serde_json::Value>>, String> {
+fn range(part: &str) -> Result<Option<Vec<serde_json::Value>>, Problem> {
     let Some((first, rest)) = part.split_once("..") else { return Ok(None) };
     let (last, step) = rest.split_once(':').unwrap_or((rest, "1"));
-    let decimal = |text: &str| {
-        let text = text.trim();
-        let number = text.parse::<f64>().ok().filter(|number| number.is_finite());
-        let number = number.ok_or_else(|| format!("\"{text}\" in the range \"{part}\" is not a number"))?;
-        Ok::<_, String>((number, text.split_once('.').map_or(0, |(_, decimals)| decimals.len())))
-    };
-    let ((first, a), (last, b), (step, c)) = (decimal(first)?, decimal(last)?, decimal(step)?);
-    if step <= 0.0 || last < first {
-        return Err(format!("the range \"{part}\" is empty: it must ascend, with a step above 0"));
+    let first = Decimal::parse(first, part)?;
+    let last = Decimal::parse(last, part)?;
+    let step = Decimal::parse(step, part)?;
+    if step.value <= 0.0 || last.value < first.value {
+        return Err(invalid(format!("the range \"{part}\" is empty: it must ascend, with a step above 0")));
     }
     // The epsilon keeps the last value when a step such as 0.1 has no exact binary representation.
-    let count = ((last - first) / step + 1e-9).floor() + 1.0;
+    let count = ((last.value - first.value) / step.value + 1e-9).floor() + 1.0;
     if count > VALUES_MAX as f64 {
-        return Err(format!("the range \"{part}\" has more than {VALUES_MAX} values"));
+        return Err(invalid(format!("the range \"{part}\" has more than {VALUES_MAX} values")));
     }
-    let decimals = a.max(b).max(c);
-    let value = |place: u32| format!("{:.decimals$}", first + f64::from(place) * step).into();
-    Ok(Some((0..count as u32).map(value).collect()))
+    let places = first.places.max(last.places).max(step.places);
+    let mut values = Vec::new();
+    for index in 0..count as u32 {
+        let value = first.value + f64::from(index) * step.value;
+        values.push(format!("{value:.places$}").into());
+    }
+    Ok(Some(values))
 }
 
 #[cfg(test)]
@@ -173,7 +210,7 @@ mod tests {
 
     fn listed(spec: &str) -> Result<String, String> {
         let (name, points) = points(spec).map_err(|problem| problem.message)?;
-        Ok(format!("{name}: {}", points.iter().map(shown).collect::<Vec<_>>().join(" | ")))
+        Ok(format!("{name}: {}", points.iter().map(output::unquoted).collect::<Vec<_>>().join(" | ")))
     }
 
     #[test]

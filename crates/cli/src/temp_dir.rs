@@ -23,7 +23,10 @@ pub enum Folder {
 impl Folder {
     /// Uses the directory `named` if given. Otherwise creates a temporary directory whose name includes `of`.
     pub fn of(named: Option<&Path>, of: &str) -> io::Result<Self> {
-        named.map_or_else(|| folder(of).map(Self::Temporary), |named| Ok(Self::Named(named.into())))
+        match named {
+            Some(path) => Ok(Self::Named(path.into())),
+            None => folder(of).map(Self::Temporary),
+        }
     }
 
     /// The directory's path.

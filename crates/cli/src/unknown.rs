@@ -21,13 +21,15 @@ const SYNONYMS: [(&str, &[&str]); 5] = [
 const LISTEN_SYNONYMS: [&str; 7] = ["--port", "-p", "--host", "--ip", "--bind", "--address", "--addr"];
 
 /// Suggests `--listen` for one of its synonyms, if the subcommand that `arguments` name has that option.
-pub(crate) fn suggest_option(error: &mut clap::Error, arguments: &[OsString], table: &clap::Command) {
+pub(crate) fn suggest_option(error: &mut clap::Error, arguments: &[OsString], parser: &clap::Command) {
     let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg) else { return };
     if error.kind() != ErrorKind::UnknownArgument || !LISTEN_SYNONYMS.contains(&option.as_str()) {
         return;
     }
-    let command =
-        arguments.iter().skip(1).fold(table, |command, word| command.find_subcommand(word).unwrap_or(command));
+    let mut command = parser;
+    for word in arguments.iter().skip(1) {
+        command = command.find_subcommand(word).unwrap_or(command);
+    }
     if command.get_arguments().any(|argument| argument.get_long() == Some("listen")) {
         let tip = "'--listen' sets the address and port, as in '--listen 127.0.0.1:8000'";
         error.remove(ContextKind::SuggestedArg);
@@ -37,7 +39,8 @@ pub(crate) fn suggest_option(error: &mut clap::Error, arguments: &[OsString], ta
     }
 }
 
-/// Replaces clap's suggestions, which go by spelling alone and include hidden commands.
+/// Adds a tip to the error for the unknown command `word`. The tip replaces clap's suggestions, which go by spelling
+/// alone and include hidden commands.
 pub(crate) fn suggest(error: &mut clap::Error, word: &str, commands: &[clap::Command], gallery: Gallery) {
     let mut similar = match error.remove(ContextKind::SuggestedSubcommand) {
         Some(ContextValue::Strings(names)) => names,

@@ -19,7 +19,9 @@ use super::{CommandResult, Context, Exit, Failure, Run, output};
 
 /// Say whether a saved failure is fixed, by running it with many other timings
 #[derive(clap::Parser)]
-#[command(mut_arg("experiment", |it| it.value_name("FAILURE").help("A saved failure (.star or .json), or a folder of them")))]
+#[command(mut_arg("experiment", |argument| {
+    argument.value_name("FAILURE").help("A saved failure (.star or .json), or a folder of them")
+}))]
 #[command(after_help = "\
 One passing run proves little, since any change shifts the timing. A saved failure knows how often
 it fails with other timings. This runs enough of those, and a new search, on today's code, with
@@ -49,30 +51,52 @@ pub(crate) struct VerifyArgs {
     json: JsonArgs,
 }
 
-fn confidence(text: &str) -> Result<f64, String> {
-    let share = text.parse().ok().filter(|share| (0.5..=0.999).contains(share));
-    share.ok_or_else(|| "write a number from 0.5 to 0.999, such as 0.99".into())
+fn confidence(text: &str) -> Result<f64, &'static str> {
+    match text.parse() {
+        Ok(share) if (0.5..=0.999).contains(&share) => Ok(share),
+        _ => Err("write a number from 0.5 to 0.999, such as 0.99"),
+    }
 }
 
-/// Returns a file, or the saved failures in a folder. Of the two files of a failure, it takes the experiment.
+/// Returns the saved failures in the folder `path`, or `path` itself if it is not a folder.
 fn failures_at(path: &str) -> Result<Vec<String>, Failure> {
     let Ok(entries) = std::fs::read_dir(path) else { return Ok(vec![path.into()]) };
-    let is_failure = |file: &PathBuf| match file.extension().and_then(|ending| ending.to_str()) {
-        Some("json") => !file.with_extension("star").exists(),
-        ending => ending == Some("star"),
-    };
-    let files = entries.flatten().map(|entry| entry.path()).filter(is_failure);
-    let mut files = Vec::from_iter(files.map(|file| file.to_string_lossy().into_owned()));
-    files.sort();
+    let mut files = Vec::new();
+    for entry in entries.flatten() {
+        let file = entry.path();
+        if stands_for_failure(&file) {
+            files.push(file.to_string_lossy().into_owned());
+        }
+    }
     if files.is_empty() {
         return Err(Failure::input(anyhow!(
             "{path} has no saved failure; `rumormill explore` writes them to failures/"
         )));
     }
+    files.sort();
     Ok(files)
 }
 
+/// Whether `file` is the one to verify. A failure is saved as `.star` and `.json`, and the `.star` file is preferred.
+fn stands_for_failure(file: &Path) -> bool {
+    match file.extension().and_then(|extension| extension.to_str()) {
+        Some("star") => true,
+        Some("json") => !file.with_extension("star").exists(),
+        _ => false,
+    }
+}
+
 impl VerifyArgs {
+    /// Returns the files of all failures that the command line names.
+    fn files(&self) -> Result<Vec<String>, Failure> {
+        let mut files = failures_at(self.choice.experiment())?;
+        for path in &self.more {
+            files.extend(failures_at(path)?);
+        }
+        Ok(files)
+    }
+
+    /// Verifies one saved failure within `budget`, and shows a progress bar meanwhile.
     fn verify(
         &self,
         file: &str,
@@ -82,7 +106,8 @@ impl VerifyArgs {
     ) -> Result<Verified, Failure> {
         let workbench = context.workbench()?.open(file)?;
         let order = Order { experiment: file.into(), threads: threads(self.choice.threads), ..chosen(&self.choice)? };
-        let (bar, began) = (Bar::new(), Instant::now());
+        let bar = Bar::new();
+        let began = Instant::now();
         let is_over = |passes: u32, needed: u32| {
             bar.set(passes.into(), needed.into(), || format!("{passes} of {needed} runs with other timing"));
             interrupt.is_asked() || began.elapsed() >= budget
@@ -94,42 +119,59 @@ impl VerifyArgs {
     }
 }
 
-fn print(file: &str, verified: &Verified, is_alone: bool) {
+/// Prints the verdict on one failure. The only failure of a command also gets its explanation.
+fn print(file: &str, verified: &Verified, is_only_file: bool) {
     let verification = &verified.verification;
     output::line(&format!("{}: {}", shell_word(file), output::strong(&verified.text)));
     if verification.is_short_of_time && verification.status == Status::CannotTell {
         output::line("Raise --time-budget for more.");
     }
-    let screen = verified.screen.iter().take(if is_alone { usize::MAX } else { 1 });
-    screen.for_each(|line| output::line(line));
-    match &verified.neighbour {
-        Some(saved) => next::print(&[next::watch(saved)]),
-        None if verified.screen.is_empty() || !is_alone => {}
-        None if verification.runs > 0 || verification.has_new_faults => {
-            output::line("\nTo save that run, add --failures DIR.")
+    if is_only_file {
+        output::lines(&verified.screen);
+    } else if let Some(headline) = verified.screen.first() {
+        output::line(headline);
+    }
+
+    if let Some(saved) = &verified.neighbour {
+        next::print(&[next::watch(saved)]);
+    } else if is_only_file && !verified.screen.is_empty() {
+        let is_other_run = verification.runs > 0 || verification.has_new_faults;
+        if is_other_run {
+            output::line("\nTo save that run, add --failures DIR.");
+        } else {
+            next::print(&[next::watch(Path::new(file))]);
         }
-        None => next::print(&[next::watch(Path::new(file))]),
     }
 }
 
 impl Run for VerifyArgs {
     fn run(self, context: &Context) -> CommandResult {
-        let named = [self.choice.experiment()].into_iter().chain(self.more.iter().map(String::as_str));
-        let files = named.map(failures_at).collect::<Result<Vec<_>, _>>()?.concat();
-        let (interrupt, began, _heartbeat) = (Interrupt::listen(), Instant::now(), Heartbeat::start());
-        let (mut statuses, mut documents, mut errors) = (Vec::new(), Vec::new(), 0);
-        for (done, file) in files.iter().enumerate().take_while(|_| !interrupt.is_asked()) {
-            let share = self.time_budget.saturating_sub(began.elapsed()) / (files.len() - done) as u32;
-            let mut document = match self.verify(file, context, share, &interrupt) {
+        let files = self.files()?;
+        let interrupt = Interrupt::listen();
+        let began = Instant::now();
+        let _heartbeat = Heartbeat::start();
+
+        let mut statuses = Vec::new();
+        let mut documents = Vec::new();
+        let mut has_bad_file = false;
+        for (done, file) in files.iter().enumerate() {
+            if interrupt.is_asked() {
+                break;
+            }
+            let time_left = self.time_budget.saturating_sub(began.elapsed());
+            let budget = time_left / (files.len() - done) as u32;
+            let mut document = match self.verify(file, context, budget, &interrupt) {
                 Ok(verified) => {
                     statuses.push(verified.verification.status);
-                    (!self.json.json).then(|| print(file, &verified, files.len() == 1));
+                    if !self.json.json {
+                        print(file, &verified, files.len() == 1);
+                    }
                     json!(verified)
                 }
                 // One bad file does not hide the verdicts on the others.
                 Err(Failure::Input(error) | Failure::Run(error)) if files.len() > 1 => {
                     output::error(&error);
-                    errors += 1;
+                    has_bad_file = true;
                     json!({ "error": format!("{error:#}") })
                 }
                 Err(failure) => return Err(failure),
@@ -137,13 +179,26 @@ impl Run for VerifyArgs {
             document["file"] = json!(file);
             documents.push(document);
         }
-        self.json.json.then(|| output::json(&json!({ "failures": documents })));
-        Ok(match statuses.iter().find(|status| !matches!(status, Status::Fixed | Status::CannotTell)) {
-            _ if interrupt.is_asked() => Exit::Interrupted,
-            Some(_) => Exit::Failed,
-            None if errors > 0 => Exit::Code(2),
-            None if statuses.contains(&Status::CannotTell) => INCONCLUSIVE,
-            None => Exit::Success,
-        })
+
+        if self.json.json {
+            output::json(&json!({ "failures": documents }));
+        }
+        if interrupt.is_asked() {
+            return Ok(Exit::Interrupted);
+        }
+        Ok(exit_status(&statuses, has_bad_file))
+    }
+}
+
+/// Returns the exit status of the worst result: a failure, then a file that could not be verified, then no verdict.
+fn exit_status(statuses: &[Status], has_bad_file: bool) -> Exit {
+    if statuses.iter().any(|status| !matches!(status, Status::Fixed | Status::CannotTell)) {
+        Exit::Failed
+    } else if has_bad_file {
+        Exit::Code(2)
+    } else if statuses.contains(&Status::CannotTell) {
+        INCONCLUSIVE
+    } else {
+        Exit::Success
     }
 }

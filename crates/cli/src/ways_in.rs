@@ -2,9 +2,11 @@
 
 use crate::doctor::Need::{self, Architecture, Kernel, Python, Rust, Tracing};
 
+/// One way to start testing a system.
 pub(crate) struct WayIn {
     /// What the user has.
     pub(crate) subject: &'static str,
+    /// The first command to type.
     pub(crate) command: &'static str,
     pub(crate) needs: &'static [Need],
 }

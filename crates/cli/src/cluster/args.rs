@@ -46,7 +46,14 @@ pub(crate) struct ClusterArgs {
     remote_python: Option<String>,
     /// Run only shard I of N here, and write its result to a file for `rumormill merge`
     #[arg(long, value_name = "I/N", conflicts_with = "on", value_parser = shard)]
-    pub(crate) shard: Option<(u32, u32)>,
+    pub(crate) shard: Option<ShardNumber>,
+}
+
+/// The value of `--shard`: one of `total` shards, numbered from 1.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ShardNumber {
+    pub(super) number: u32,
+    pub(super) total: u32,
 }
 
 impl ClusterArgs {
@@ -54,11 +61,11 @@ impl ClusterArgs {
     pub(crate) fn cluster(&self, threads: Option<u32>) -> Result<Option<Cluster>, Problem> {
         let Some(engine) = self.on.clone() else { return Ok(None) };
         let mut cluster = Cluster::new(engine);
-        let account = self.account.iter().map(|name| format!("--account={name}"));
-        let time = self.job_time.iter().map(|time| format!("--time={}", time.as_secs().div_ceil(60).max(1)));
-        cluster.slurm_options = account.chain(time).chain(self.slurm_option.iter().cloned()).collect();
-        (cluster.hosts, cluster.cpus) = (self.hosts, threads.map(|threads| threads.clamp(1, 256)));
-        (cluster.partition, cluster.remote_binary) = (self.partition.clone(), self.remote_binary.clone());
+        cluster.slurm_options = self.slurm_options();
+        cluster.hosts = self.hosts;
+        cluster.cpus = threads.map(|threads| threads.clamp(1, 256));
+        cluster.partition.clone_from(&self.partition);
+        cluster.remote_binary.clone_from(&self.remote_binary);
         cluster.remote_python.clone_from(&self.remote_python);
         if cluster.engine != Engine::Slurm
             && (self.detach || cluster.partition.is_some() || !cluster.slurm_options.is_empty())
@@ -71,6 +78,20 @@ impl ClusterArgs {
                 .next("write --slurm-option=--mem=4G"));
         }
         Ok(Some(cluster))
+    }
+
+    /// Returns the options that are passed on to `sbatch` and `srun`.
+    fn slurm_options(&self) -> Vec<String> {
+        let mut options = Vec::new();
+        if let Some(name) = &self.account {
+            options.push(format!("--account={name}"));
+        }
+        if let Some(time) = self.job_time {
+            let minutes = time.as_secs().div_ceil(60).max(1);
+            options.push(format!("--time={minutes}"));
+        }
+        options.extend_from_slice(&self.slurm_option);
+        options
     }
 }
 
@@ -112,29 +133,51 @@ pub(crate) struct FindingArgs {
     pub(crate) junit: Option<PathBuf>,
 }
 
-fn report_file(text: &str) -> Result<PathBuf, String> {
+/// Why a path is not accepted for a search's output.
+#[derive(Debug, thiserror::Error)]
+enum OutputFileError {
+    #[error("name a file that ends in .{0}, such as report.{0}")]
+    WrongExtension(&'static str),
+    #[error("there is no folder {}; create it first", .0.display())]
+    NoFolder(PathBuf),
+}
+
+fn report_file(text: &str) -> Result<PathBuf, OutputFileError> {
     output_file(text, "html")
 }
 
-fn junit_file(text: &str) -> Result<PathBuf, String> {
+fn junit_file(text: &str) -> Result<PathBuf, OutputFileError> {
     output_file(text, "xml")
 }
 
-/// Rejects a wrong path before the search has spent its time. The ending keeps `--report compose.yaml` from overwriting that.
-fn output_file(text: &str, wanted: &str) -> Result<PathBuf, String> {
+/// Parses the path of an output, so that a wrong one is rejected before the search has spent its time. Requiring an
+/// extension keeps a slip such as `--report compose.yaml` from overwriting an input.
+fn output_file(text: &str, extension: &'static str) -> Result<PathBuf, OutputFileError> {
     let path = PathBuf::from(text);
-    if path.extension().is_none_or(|ending| ending != wanted) || path.is_dir() {
-        return Err(format!("name a file that ends in .{wanted}, such as report.{wanted}"));
+    if path.extension().is_none_or(|found| found != extension) || path.is_dir() {
+        return Err(OutputFileError::WrongExtension(extension));
     }
-    match path.parent().filter(|folder| !folder.as_os_str().is_empty() && !folder.is_dir()) {
-        Some(folder) => Err(format!("there is no folder {}; create it first", folder.display())),
-        None => Ok(path),
+    if let Some(folder) = path.parent()
+        && !folder.as_os_str().is_empty()
+        && !folder.is_dir()
+    {
+        return Err(OutputFileError::NoFolder(folder.into()));
     }
+    Ok(path)
 }
 
-fn shard(text: &str) -> Result<(u32, u32), String> {
-    let numbers = text.split_once('/').and_then(|(shard, all)| shard.trim().parse().ok().zip(all.trim().parse().ok()));
-    let valid = numbers.filter(|&(shard, all)| (1..=all).contains(&shard) && all <= SHARDS_MAX);
-    valid
-        .ok_or_else(|| format!("write for example 3/8; shards are numbered from 1, and there are at most {SHARDS_MAX}"))
+#[derive(Debug, thiserror::Error)]
+#[error("write for example 3/8; shards are numbered from 1, and there are at most {SHARDS_MAX}")]
+struct InvalidShard;
+
+fn shard(text: &str) -> Result<ShardNumber, InvalidShard> {
+    if let Some((number, total)) = text.split_once('/')
+        && let Ok(number) = number.trim().parse()
+        && let Ok(total) = total.trim().parse()
+        && (1..=total).contains(&number)
+        && total <= SHARDS_MAX
+    {
+        return Ok(ShardNumber { number, total });
+    }
+    Err(InvalidShard)
 }

@@ -24,7 +24,8 @@ pub(crate) fn find(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
     if !path.is_dir() {
         return Ok(vec![path.into()]);
     }
-    let (mut found, mut folders) = (Vec::new(), vec![path.to_path_buf()]);
+    let mut found = Vec::new();
+    let mut folders = vec![path.to_path_buf()];
     while let Some(folder) = folders.pop() {
         if let Some(file) = NAMES.iter().map(|name| folder.join(name)).find(|file| file.is_file()) {
             found.push(file);
@@ -35,7 +36,9 @@ pub(crate) fn find(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
             for entry in fs::read_dir(&folder).with_context(|| format!("cannot read {}", folder.display()))? {
                 // Do not follow symbolic links: `latest` and `current` point to tests that are found anyway.
                 let entry = entry?;
-                folders.extend(entry.file_type()?.is_dir().then(|| entry.path()));
+                if entry.file_type()?.is_dir() {
+                    folders.push(entry.path());
+                }
             }
         }
     }
@@ -48,12 +51,6 @@ pub(crate) fn find(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
 pub(super) fn read(path: &Path, order: Option<Order>, limit_scale: u64) -> anyhow::Result<History> {
     let memory = memory().saturating_mul(limit_scale);
     let too_large = format!("it is larger than {} GiB; split it by key", BYTES_MAX >> 30);
-    let fits = |needed: u64| {
-        let [about, limit] = [needed, memory].map(output::bytes);
-        let remedy = "split it by key, or try anyway with --scale-limits";
-        ensure!(needed <= memory, "checking it may take {about} of memory, and {limit} are available; {remedy}");
-        Ok(())
-    };
     let mut bytes = Vec::new();
     if path == Path::new("-") {
         std::io::stdin().take(BYTES_MAX + 1).read_to_end(&mut bytes)?;
@@ -66,7 +63,14 @@ pub(super) fn read(path: &Path, order: Option<Order>, limit_scale: u64) -> anyho
     }
     ensure!(bytes.len() as u64 <= BYTES_MAX, too_large);
     if bytes.len() as u64 * History::MEMORY_PER_BYTE_MAX > memory {
-        fits(History::memory_needed(&bytes) + bytes.capacity() as u64)?;
+        let needed = History::memory_needed(&bytes) + bytes.capacity() as u64;
+        ensure!(
+            needed <= memory,
+            "checking it may take {} of memory, and {} are available; split it by key, or try anyway with \
+             --scale-limits",
+            output::bytes(needed),
+            output::bytes(memory)
+        );
     }
     Ok(History::read_in_order(&bytes, order)?)
 }

@@ -7,7 +7,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use clap::value_parser;
 use rumormill_check::jepsen::Consistency;
 use rumormill_programs::maelstrom::{Distribution, FaultKind, NODES_MAX, Options, Topology, WORKERS_MAX, Workload};
@@ -118,9 +118,12 @@ pub(crate) struct TestArgs {
 
 impl TestArgs {
     pub(super) fn options(&self) -> anyhow::Result<Options> {
-        let random = || SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().subsec_micros().into();
-        self.nodes.options(self.seed.unwrap_or_else(random))
+        self.nodes.options(self.seed.unwrap_or_else(random_seed))
     }
+}
+
+fn random_seed() -> u64 {
+    SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().subsec_micros().into()
 }
 
 /// The flags that `test` and `explore` share.
@@ -200,38 +203,39 @@ pub(super) struct NodeArgs {
 }
 
 impl NodeArgs {
+    /// Returns the names of the nodes, from `--node-count`, or else from `--nodes-file` and `--nodes`.
     fn nodes(&self) -> anyhow::Result<Vec<String>> {
         if let Some(count) = self.node_count {
             return Ok((0..count).map(|index| format!("n{index}")).collect());
         }
-        let (mut text, flag) = (String::new(), if self.nodes_file.is_some() { "--nodes-file" } else { "--nodes" });
-        if let Some(path) = &self.nodes_file {
-            let read = File::open(path).and_then(|file| file.take(NODES_FILE_BYTES_MAX + 1).read_to_string(&mut text));
-            let length = read.with_context(|| format!("{flag}: cannot read {}", path.display()))?;
-            ensure!(length as u64 <= NODES_FILE_BYTES_MAX, "{flag}: {} has more than 1 MiB", path.display());
-        } else if self.nodes.is_empty() {
-            return Ok((1..=5).map(|number| format!("n{number}")).collect());
-        }
-        let lines = text.trim_start_matches('\u{feff}').lines().filter(|line| !line.trim().is_empty());
-        let nodes: Vec<String> =
-            lines.chain(self.nodes.iter().map(String::as_str)).map(|name| name.trim().into()).collect();
+        let (flag, mut nodes) = match &self.nodes_file {
+            Some(path) => ("--nodes-file", read_nodes_file(path)?),
+            None if self.nodes.is_empty() => return Ok((1..=5).map(|number| format!("n{number}")).collect()),
+            None => ("--nodes", Vec::new()),
+        };
+        nodes.extend(self.nodes.iter().map(|name| name.trim().to_string()));
         ensure!((1..=NODES_MAX).contains(&nodes.len()), "{flag}: name 1 to {NODES_MAX} nodes, not {}", nodes.len());
         for (index, name) in nodes.iter().enumerate() {
-            let is_plain =
-                !name.is_empty() && name.chars().all(|letter| letter.is_alphanumeric() || "-_.".contains(letter));
-            let is_client = name.strip_prefix('c').is_some_and(|number| number.parse::<u64>().is_ok());
-            let is_taken = is_client || name.ends_with("-kv") || name == "lin-tso" || nodes[..index].contains(name);
-            ensure!(is_plain && !is_taken, "{flag}: {name:?} is not a free name of letters and digits, such as n1");
+            let is_free = is_node_name(name) && !nodes[..index].contains(name);
+            ensure!(is_free, "{flag}: {name:?} is not a free name of letters and digits, such as n1");
         }
         Ok(nodes)
     }
 
+    /// Returns the number of clients. In `--concurrency`, the suffix `n` multiplies by the number of nodes.
+    fn clients(&self, nodes: usize) -> anyhow::Result<usize> {
+        let count = match self.concurrency.strip_suffix('n') {
+            Some(per_node) => per_node.parse::<usize>().map(|per_node| per_node.saturating_mul(nodes)),
+            None => self.concurrency.parse(),
+        };
+        match count {
+            Ok(count) if (1..=WORKERS_MAX).contains(&count) => Ok(count),
+            _ => bail!("--concurrency must give 1 to {WORKERS_MAX} clients, as in 10 or 2n"),
+        }
+    }
+
     pub(super) fn options(&self, seed: u64) -> anyhow::Result<Options> {
         let nodes = self.nodes()?;
-        let (count, factor) =
-            self.concurrency.strip_suffix('n').map_or((&*self.concurrency, 1), |count| (count, nodes.len()));
-        let concurrency = count.parse::<usize>().ok().map(|count| count.saturating_mul(factor));
-        let concurrency = concurrency.filter(|count| (1..=WORKERS_MAX).contains(count));
         ensure!(self.rate >= 0.0, "--rate must not be negative");
         ensure!(!self.nemesis_interval.is_zero(), "--nemesis-interval must be above 0");
         let mut nemesis = self.nemesis.clone();
@@ -240,12 +244,11 @@ impl NodeArgs {
         Ok(Options {
             workload: self.workload,
             command: [program(&self.bin)?].into_iter().chain(self.arguments.iter().cloned()).collect(),
+            concurrency: self.clients(nodes.len())?,
             nodes,
             time_limit: self.time_limit,
             recovery_time: self.recovery_time,
             rate: self.rate,
-            concurrency: concurrency
-                .with_context(|| format!("--concurrency must give 1 to {WORKERS_MAX} clients, as in 10 or 2n"))?,
             latency: Duration::from_millis(self.latency.into()),
             latency_dist: self.latency_dist,
             nemesis,
@@ -264,13 +267,43 @@ impl NodeArgs {
     }
 }
 
+/// Reads the names in a `--nodes-file`, one from each line that is not blank.
+fn read_nodes_file(path: &Path) -> anyhow::Result<Vec<String>> {
+    let mut text = String::new();
+    let read = File::open(path).and_then(|file| file.take(NODES_FILE_BYTES_MAX + 1).read_to_string(&mut text));
+    let length = read.with_context(|| format!("--nodes-file: cannot read {}", path.display()))?;
+    ensure!(length as u64 <= NODES_FILE_BYTES_MAX, "--nodes-file: {} has more than 1 MiB", path.display());
+    let names = text.trim_start_matches('\u{feff}').lines().map(str::trim);
+    Ok(names.filter(|name| !name.is_empty()).map(String::from).collect())
+}
+
+/// Whether a node may have this name: a plain word that Maelstrom uses neither for a client nor for a service.
+fn is_node_name(name: &str) -> bool {
+    let is_plain = !name.is_empty() && name.chars().all(|letter| letter.is_alphanumeric() || "-_.".contains(letter));
+    let is_client = name.strip_prefix('c').is_some_and(|number| number.parse::<u64>().is_ok());
+    let is_service = name.ends_with("-kv") || name == "lin-tso";
+    is_plain && !is_client && !is_service
+}
+
+/// Returns `bin` if that is a file. Otherwise looks for a bare name on `PATH`.
+fn find_program(bin: &Path) -> Option<PathBuf> {
+    if bin.is_file() {
+        return Some(bin.into());
+    }
+    if bin.components().count() != 1 {
+        return None;
+    }
+    std::env::split_paths(&std::env::var_os("PATH")?).map(|folder| folder.join(bin)).find(|file| file.is_file())
+}
+
 /// Returns the absolute path of a program, because nodes run in a temporary directory.
 fn program(bin: &Path) -> anyhow::Result<String> {
-    let path = std::env::var_os("PATH").filter(|_| bin.components().count() == 1).unwrap_or_default();
-    let mut candidates = [bin.into()].into_iter().chain(std::env::split_paths(&path).map(|folder| folder.join(bin)));
-    let file = candidates.find(|file: &PathBuf| file.is_file());
-    let link = bin.read_link().map(|target| format!(", which is a link to {}", target.display())).unwrap_or_default();
-    let file = file.with_context(|| format!("--bin: there is no file {}{link}", bin.display()))?;
+    let Some(file) = find_program(bin) else {
+        match bin.read_link() {
+            Ok(target) => bail!("--bin: there is no file {}, which is a link to {}", bin.display(), target.display()),
+            Err(_) => bail!("--bin: there is no file {}", bin.display()),
+        }
+    };
     ensure!(
         file.metadata()?.permissions().mode() & 0o111 != 0,
         "--bin: {0} is not executable; run chmod +x {0}",
@@ -280,20 +313,30 @@ fn program(bin: &Path) -> anyhow::Result<String> {
     // unresolved, because `python` locates its virtual environment from its own path.
     let mut start = [0; 2];
     let is_script = File::open(&file).and_then(|mut file| file.read_exact(&mut start)).is_ok() && start == *b"#!";
-    Ok(if is_script { file.canonicalize() } else { std::path::absolute(file) }?.to_string_lossy().into())
+    let path = if is_script { file.canonicalize()? } else { std::path::absolute(file)? };
+    Ok(path.to_string_lossy().into())
 }
 
 fn host(text: &str) -> Result<IpAddr, &'static str> {
-    let address = if text == "localhost" { Some(Ipv4Addr::LOCALHOST.into()) } else { text.parse().ok() };
-    address.ok_or("write localhost, or a loopback address such as 127.0.0.1")
+    if text == "localhost" {
+        return Ok(Ipv4Addr::LOCALHOST.into());
+    }
+    text.parse().map_err(|_| "write localhost, or a loopback address such as 127.0.0.1")
 }
 
 fn seconds(text: &str) -> Result<Duration, &'static str> {
-    let seconds = text.parse().ok().filter(|seconds| (0.0..=1e9).contains(seconds));
-    seconds.map(Duration::from_secs_f64).ok_or("write a number of seconds")
+    match text.parse() {
+        Ok(seconds) if (0.0..=1e9).contains(&seconds) => Ok(Duration::from_secs_f64(seconds)),
+        _ => Err("write a number of seconds"),
+    }
 }
 
 fn fraction(text: &str) -> Result<f64, &'static str> {
-    let fraction = if text == "total" { Some(1.0) } else { text.parse().ok() };
-    fraction.filter(|fraction| (0.0..=1.0).contains(fraction)).ok_or("write total, or a number from 0 to 1")
+    if text == "total" {
+        return Ok(1.0);
+    }
+    match text.parse() {
+        Ok(fraction) if (0.0..=1.0).contains(&fraction) => Ok(fraction),
+        _ => Err("write total, or a number from 0 to 1"),
+    }
 }

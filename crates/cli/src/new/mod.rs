@@ -11,7 +11,7 @@ use rumormill_fs::temporary;
 
 use crate::search_report::shell_word;
 use crate::{CommandResult, Context, Exit, Failure, Run, output};
-pub use source::Source;
+use source::Source;
 
 /// The settings of a new crate.
 #[derive(Clone, Debug)]
@@ -20,7 +20,7 @@ pub struct Options {
     pub name: String,
     /// The parent folder of the new crate.
     pub parent: PathBuf,
-    /// A checkout of Rumormill to depend on. Defaults to [`Source::of_this_program`].
+    /// A checkout of Rumormill to depend on. Defaults to the source that this program was installed from.
     pub checkout: Option<PathBuf>,
 }
 
@@ -108,23 +108,37 @@ const SHOWS_FAILURE: &str = r#"#[ignore = "finds a bug: cargo test -- --ignored"
 /// # Errors
 /// When the name is invalid, or the folder exists or cannot be written.
 pub fn create(options: &Options) -> Result<PathBuf, NewError> {
-    let source = options.checkout.as_deref().map_or_else(Source::of_this_program, Source::checkout)?;
+    let source = match &options.checkout {
+        Some(checkout) => Source::checkout(checkout)?,
+        None => Source::of_this_program()?,
+    };
     create_from(&source, &options.name, &options.parent)
 }
 
 /// Like [`create`], but takes the source of the Rumormill dependency explicitly.
-///
-/// # Errors
-/// Same as [`create`].
-pub fn create_from(source: &Source, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
+fn create_from(source: &Source, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
     instantiate(&TEMPLATE, &source.to_string(), name, parent)
 }
 
 fn create_tokio_service(source: &Source, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
-    let source = if let Source::Path(facade) = source { &Source::Path(facade.with_file_name("tokio")) } else { source };
-    instantiate(&TOKIO_TEMPLATE, &source.to_string(), name, parent)
+    // The service depends on `rumormill-tokio`, whose folder in a checkout is beside that of `rumormill`.
+    let dependency = match source {
+        Source::Path(facade) => Source::Path(facade.with_file_name("tokio")).to_string(),
+        other => other.to_string(),
+    };
+    instantiate(&TOKIO_TEMPLATE, &dependency, name, parent)
 }
 
+/// Replaces the placeholders in the path or the text of a template's file.
+fn fill_in(text: &str, name: &str, dependency: &str) -> String {
+    let text = text.replace("my_service::", "gossip::").replace(EXPECTS_FAILURE, SHOWS_FAILURE);
+    // In a Rust path, the name of a crate has underscores in place of dashes.
+    let rust_path = format!("{}::", name.replace('-', "_"));
+    let parts: Vec<String> = text.split("gossip::").map(|part| part.replace("gossip", name)).collect();
+    parts.join(&rust_path).replace("{{dependency}}", dependency)
+}
+
+/// Writes the files of `template` to the new folder `name` in `parent`, and returns that folder.
 fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
     if let Some(why) = name::validation_error(name) {
         return Err(NewError::Name { name: name.into(), why });
@@ -133,18 +147,12 @@ fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: 
     if folder.symlink_metadata().is_ok() {
         return Err(NewError::Exists { path: folder });
     }
-    let library = name.replace('-', "_");
     // Write to a sibling folder, so that the final rename is atomic.
     let staging = StagingDir(parent.join(format!(".{name}-{}", std::process::id())));
     let unwritable = |source| NewError::Write { path: folder.clone(), source };
     temporary::track(|| fs::create_dir_all(&staging.0).map(|()| &staging.0)).map_err(unwritable)?;
     for (path, text) in template {
-        let fill = |text: &str| {
-            let text = text.replace("my_service::", "gossip::").replace(EXPECTS_FAILURE, SHOWS_FAILURE);
-            let parts: Vec<String> = text.split("gossip::").map(|part| part.replace("gossip", name)).collect();
-            parts.join(&format!("{library}::")).replace("{{dependency}}", dependency)
-        };
-        write(&staging.0.join(fill(path)), &fill(text))?;
+        write(&staging.0.join(fill_in(path, name, dependency)), &fill_in(text, name, dependency))?;
     }
     temporary::publish(&staging.0, |staged| fs::rename(staged, &folder)).map_err(unwritable)?;
     Ok(folder)
@@ -230,8 +238,11 @@ fn print_next_steps(folder: &Path, template: &[(&str, &str)], name: &str) {
 }
 
 fn write(path: &Path, text: &str) -> Result<(), NewError> {
-    let folder = path.parent().map_or(Ok(()), fs::create_dir_all);
-    folder.and_then(|()| fs::write(path, text)).map_err(|source| NewError::Write { path: path.into(), source })
+    let unwritable = |source| NewError::Write { path: path.into(), source };
+    if let Some(folder) = path.parent() {
+        fs::create_dir_all(folder).map_err(unwritable)?;
+    }
+    fs::write(path, text).map_err(unwritable)
 }
 
 /// A staging folder, removed on drop.

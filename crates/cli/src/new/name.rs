@@ -28,15 +28,14 @@ const KEYWORDS: [&str; 51] = [
 ];
 
 /// Returns why the name is invalid, or `None` if it is valid.
-pub fn validation_error(name: &str) -> Option<String> {
-    let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '_');
+pub(super) fn validation_error(name: &str) -> Option<String> {
     if name.is_empty() {
         return Some("it is empty".into());
     }
     if !name.starts_with(|first: char| first.is_ascii_lowercase()) {
         return Some("it must begin with a lower-case letter from a to z".into());
     }
-    if let Some(wrong) = name.chars().find(|&c| !fits(c)) {
+    if let Some(wrong) = name.chars().find(|letter| !matches!(letter, 'a'..='z' | '0'..='9' | '-' | '_')) {
         return Some(format!("{wrong:?} is not a lower-case letter, a digit, - or _"));
     }
     if name.len() > LENGTH_MAX {

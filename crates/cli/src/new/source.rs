@@ -8,8 +8,7 @@ use super::NewError;
 
 /// The source of a new crate's dependency on Rumormill.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Source {
+pub(super) enum Source {
     /// The folder of the `rumormill` package in a checkout.
     Path(PathBuf),
     /// A git repository.
@@ -33,22 +32,19 @@ impl Source {
     ///
     /// # Errors
     /// When the folder is not a checkout of Rumormill.
-    pub fn checkout(folder: &Path) -> Result<Self, NewError> {
-        let package = folder.join("crates/rumormill").canonicalize().ok();
-        let package = package.filter(|package| package.join("Cargo.toml").is_file());
-        package.map(Self::Path).ok_or_else(|| NewError::Checkout { path: folder.into() })
+    pub(super) fn checkout(folder: &Path) -> Result<Self, NewError> {
+        match folder.join("crates/rumormill").canonicalize() {
+            Ok(package) if package.join("Cargo.toml").is_file() => Ok(Self::Path(package)),
+            _ => Err(NewError::Checkout { path: folder.into() }),
+        }
     }
 
     /// Returns the source this program was installed from, falling back to the checkout it was built in.
     ///
     /// # Errors
     /// When neither is known.
-    pub fn of_this_program() -> Result<Self, NewError> {
-        let built_in = || {
-            let checkout = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2)?;
-            Self::checkout(checkout).ok().filter(|_| !is_in_cargo_cache(checkout))
-        };
-        installed().or_else(built_in).ok_or(NewError::UnknownSource)
+    pub(super) fn of_this_program() -> Result<Self, NewError> {
+        installed().or_else(build_checkout).ok_or(NewError::UnknownSource)
     }
 
     /// Returns the `pip install` argument that installs the Python package from this source.
@@ -64,14 +60,32 @@ impl Source {
 /// Formats the source as the keys of a dependency table in `Cargo.toml`.
 impl fmt::Display for Source {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (first, second) = match self {
-            Self::Path(path) => (("path", &*path.to_string_lossy()), None),
-            Self::Git { url, rev } => (("git", &**url), rev.as_ref().map(|rev| ("rev", rev))),
-            Self::Registry { version, name } => (("version", &**version), name.as_ref().map(|name| ("registry", name))),
-        };
-        write!(f, "{} = {}", first.0, toml_string(first.1))?;
-        second.map_or(Ok(()), |(key, value)| write!(f, ", {key} = {}", toml_string(value)))
+        match self {
+            Self::Path(path) => write!(f, "path = {}", toml_string(&path.to_string_lossy()))?,
+            Self::Git { url, rev } => {
+                write!(f, "git = {}", toml_string(url))?;
+                if let Some(rev) = rev {
+                    write!(f, ", rev = {}", toml_string(rev))?;
+                }
+            }
+            Self::Registry { version, name } => {
+                write!(f, "version = {}", toml_string(version))?;
+                if let Some(name) = name {
+                    write!(f, ", registry = {}", toml_string(name))?;
+                }
+            }
+        }
+        Ok(())
     }
+}
+
+/// Returns the checkout that this program was built in, if that still exists and is not a temporary one of Cargo's.
+fn build_checkout() -> Option<Source> {
+    let checkout = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2)?;
+    if is_in_cargo_cache(checkout) {
+        return None;
+    }
+    Source::checkout(checkout).ok()
 }
 
 /// Looks up this program's source with `cargo install --list`.
@@ -96,10 +110,13 @@ fn from_install_list(list: &str) -> Option<Source> {
     }
     let (url, rev) = source.rsplit_once('#')?;
     // Drop the URL's query string: it names a branch or tag, and `rev` already pins the commit.
-    let (scheme, rest) = url.split('?').next()?.split_once("://")?;
+    let (scheme, mut rest) = url.split('?').next()?.split_once("://")?;
     // Strip HTTP credentials, which must not end up in a manifest. Keep an SSH user name, which the address needs.
-    let login = rest.split('/').next()?.rfind('@').filter(|_| scheme.starts_with("http"));
-    let rest = login.map_or(rest, |at| &rest[at + 1..]);
+    if scheme.starts_with("http")
+        && let Some(at) = rest.split('/').next()?.rfind('@')
+    {
+        rest = &rest[at + 1..];
+    }
     Some(Source::Git { url: format!("{scheme}://{rest}"), rev: Some(rev.into()) })
 }
 

@@ -13,24 +13,24 @@ use serde_json::Value as Json;
 use super::WITH_PARAMETERS;
 use crate::args::{Choice, ComposeArgs};
 use crate::command::parsed;
+use crate::output;
 
-/// The names of [`ComposeArgs`]. With any other experiment they are parameters, as in earlier releases.
+/// The names of the options in [`ComposeArgs`]. Without a Compose file, they are parameters of the experiment.
 pub(crate) const NAMES: [&str; 6] = ["env-file", "file", "profile", "test", "test-command", "without"];
 
-/// The file's defaults that mean to `run` what they mean to `explore`.
+/// The defaults under `x-rumormill` that also apply to `run` and `verify`. The others are only for `explore`.
 const ALSO_FOR_RUN: [&str; 4] = ["check", "seed", "skip_check", "time_limit"];
 
+/// Collects the command line's options for reading a Compose file, with paths relative to that file's folder.
 pub(crate) fn options_of(choice: &Choice) -> ComposeOptions {
     let ComposeArgs { file, env_file, profile, without, test, test_command } = choice.compose.clone();
     let folder = Path::new(choice.experiment()).parent().unwrap_or(Path::new(""));
-    let from_folder = |path: &String| match Path::new(path).strip_prefix(folder) {
-        Ok(inside) => inside.to_path_buf(),
-        Err(_) => std::path::absolute(path).unwrap_or_else(|_| PathBuf::from(path)),
-    };
-    let later_files = file.iter().skip_while(|name| *name == choice.experiment());
     let mut options = ComposeOptions::default();
-    options.overrides = (!file.is_empty()).then(|| later_files.map(from_folder).collect());
-    options.env_files = env_file.iter().map(from_folder).collect();
+    if !file.is_empty() {
+        let later_files = file.iter().skip_while(|name| *name == choice.experiment());
+        options.overrides = Some(later_files.map(|path| seen_from(folder, path)).collect());
+    }
+    options.env_files = env_file.iter().map(|path| seen_from(folder, path)).collect();
     options.profiles = profile;
     options.without = without;
     options.tests = test;
@@ -38,9 +38,17 @@ pub(crate) fn options_of(choice: &Choice) -> ComposeOptions {
     options
 }
 
+/// Returns `path` relative to `folder` if it is inside that, and absolute otherwise.
+fn seen_from(folder: &Path, path: &str) -> PathBuf {
+    match Path::new(path).strip_prefix(folder) {
+        Ok(inside) => inside.to_path_buf(),
+        Err(_) => std::path::absolute(path).unwrap_or_else(|_| PathBuf::from(path)),
+    }
+}
+
 /// If the command names a Compose file, gives its options to the gallery, and adds the file's defaults to the matches.
 pub(crate) fn apply(
-    table: &Command,
+    parser: &Command,
     mut arguments: Vec<OsString>,
     matches: ArgMatches,
     gallery: Gallery,
@@ -59,19 +67,25 @@ pub(crate) fn apply(
     }
     let mut completed = matches.clone();
     for setting in gallery.command_line_defaults(choice.experiment().as_ref())? {
-        let mut options = table.find_subcommand(name).into_iter().flat_map(Command::get_arguments);
+        let mut options = parser.find_subcommand(name).into_iter().flat_map(Command::get_arguments);
         let Some(option) = options.find(|option| option.get_id() == setting.name.as_str()) else { continue };
         let applies = name == "explore" || ALSO_FOR_RUN.contains(&&*setting.name);
         if !applies || given.value_source(&setting.name) == Some(ValueSource::CommandLine) {
             continue;
         }
         let extended = [arguments.clone(), words_for(option, &setting)?].concat();
-        match table.clone().try_get_matches_from(&extended) {
-            Ok(matches) => (arguments, completed) = (extended, matches),
-            // The command line wins also with another option, as `--seed` does over `seeds`.
+        match parser.clone().try_get_matches_from(&extended) {
+            Ok(matches) => {
+                arguments = extended;
+                completed = matches;
+            }
+            // A default that conflicts with the command line is dropped, as `seeds` is for `--seed`.
             Err(error) if error.kind() == ErrorKind::ArgumentConflict => {}
             Err(error) => {
-                let why = error.source().map_or_else(|| error.kind().to_string(), ToString::to_string);
+                let why = match error.source() {
+                    Some(cause) => cause.to_string(),
+                    None => error.kind().to_string(),
+                };
                 return Err(invalid(&setting, &why));
             }
         }
@@ -79,20 +93,21 @@ pub(crate) fn apply(
     Ok((completed, gallery))
 }
 
-/// Returns a setting as it would be typed.
+/// Returns the arguments that set `option` to the value of `setting`.
 fn words_for(option: &Arg, setting: &ComposeSetting) -> Result<Vec<OsString>, Problem> {
     let long = option.get_long().unwrap_or_default();
-    let text = |value: &Json| value.as_str().map_or_else(|| value.to_string(), String::from);
-    let word = |value: &Json| OsString::from(format!("--{long}={}", text(value)));
-    match (option.get_action(), &setting.value) {
-        (clap::ArgAction::Append, Json::Array(values)) => Ok(values.iter().map(word).collect()),
-        (action, value) if action.takes_values() => Ok(vec![word(value)]),
-        (_, value) => match &*text(value).to_lowercase() {
+    if !option.get_action().takes_values() {
+        return match output::unquoted(&setting.value).to_lowercase().as_str() {
             "true" | "yes" | "on" => Ok(vec![format!("--{long}").into()]),
             "false" | "no" | "off" => Ok(Vec::new()),
             _ => Err(invalid(setting, "write true or false")),
-        },
+        };
     }
+    let values = match (option.get_action(), &setting.value) {
+        (clap::ArgAction::Append, Json::Array(values)) => values.as_slice(),
+        (_, value) => std::slice::from_ref(value),
+    };
+    Ok(values.iter().map(|value| format!("--{long}={}", output::unquoted(value)).into()).collect())
 }
 
 fn invalid(setting: &ComposeSetting, advice: &str) -> Problem {

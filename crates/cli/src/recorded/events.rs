@@ -10,6 +10,7 @@ use rumormill_trace::{Logs, Run, RunFile};
 use crate::interrupt::Interrupt;
 use crate::{Failure, output};
 
+/// Simulates a run again, and prints each of its events.
 pub(super) fn print(run: &RunFile, workbench: &Workbench, interrupt: &Interrupt) -> Result<(), Failure> {
     let mut names = Names::default();
     let mut print = |event: &Event| {
@@ -30,11 +31,6 @@ pub(super) fn print_first_difference(run: &Run, workbench: &Workbench, interrupt
         output::line("To see where, replay the run's folder, which has its events.");
         return Ok(());
     }
-    // A recording cuts long texts short.
-    let is_same = |old: &Event, new: &Event| {
-        (old.time, old.peer, old.kind, old.other, &old.name) == (new.time, new.peer, new.kind, new.other, &new.name)
-            && old.text.strip_suffix('…').map_or(old.text == new.text, |start| new.text.starts_with(start))
-    };
     let difference = std::cell::OnceCell::new();
     let mut compare = |new: &Event| {
         if difference.get().is_none() && recorded.next_if(|old| is_same(old, new)).is_none() {
@@ -42,22 +38,39 @@ pub(super) fn print_first_difference(run: &Run, workbench: &Workbench, interrupt
         }
     };
     let compared = workbench.events(run.file(), &mut compare, &|| interrupt.is_asked() || difference.get().is_some());
-    let events = [("recorded", recorded.next()), ("replayed", difference.into_inner())];
-    if events[1].1.is_none() {
+    let old = recorded.next();
+    let new = difference.into_inner();
+    // The replay is stopped at the first difference, so its error counts only if there was none.
+    if new.is_none() {
         compared.map_err(Failure::run)?;
     }
-    if events.iter().all(|(_, event)| event.is_none()) {
+    if old.is_none() && new.is_none() {
         output::line("The events are the same, so a message or a write has other bytes.");
         return Ok(());
     }
     output::line("The first difference:");
     let names = Logs::host_names(run);
-    for (side, event) in events {
+    for (side, event) in [("recorded", old), ("replayed", new)] {
         output::line(&format!("{side}  {}", event.map_or("the run has ended".into(), |event| line(&event, &names))));
     }
     Ok(())
 }
 
+/// Whether a replayed event is the recorded one. A recording cuts a long text short, and ends it with an ellipsis.
+fn is_same(old: &Event, new: &Event) -> bool {
+    let has_same_text = match old.text.strip_suffix('…') {
+        Some(start) => new.text.starts_with(start),
+        None => old.text == new.text,
+    };
+    has_same_text
+        && old.time == new.time
+        && old.peer == new.peer
+        && old.kind == new.kind
+        && old.other == new.other
+        && old.name == new.name
+}
+
+/// Formats an event as one line: its time, its peer, and what happened.
 fn line(event: &Event, names: &Names) -> String {
     let Event { time, peer, kind, name, value, goal, text, .. } = event;
     let other = names.of(event.other.map_or(0, |other| other.0));

@@ -30,17 +30,25 @@ pub(crate) struct ExportArgs {
 
 #[derive(Clone, Copy)]
 enum Format {
-    /// One that needs only the recording.
+    /// A format that is written from the recording alone.
     Trace(rumormill_trace::Format),
+    /// A packet capture, for which the run is simulated again.
     Pcap,
 }
 
-fn format(name: &str) -> Result<Format, String> {
-    let unknown = |_| {
-        let names = rumormill_trace::Format::ALL.map(rumormill_trace::Format::name);
-        format!("{name}: unknown format; choose {} or pcap", names.join(", "))
-    };
-    if name == "pcap" { Ok(Format::Pcap) } else { name.parse().map(Format::Trace).map_err(unknown) }
+#[derive(Debug, thiserror::Error)]
+#[error("{0}: unknown format; choose {names} or pcap", names = trace_format_names())]
+struct UnknownFormat(String);
+
+fn trace_format_names() -> String {
+    rumormill_trace::Format::ALL.map(rumormill_trace::Format::name).join(", ")
+}
+
+fn format(name: &str) -> Result<Format, UnknownFormat> {
+    if name == "pcap" {
+        return Ok(Format::Pcap);
+    }
+    name.parse().map(Format::Trace).map_err(|_| UnknownFormat(name.into()))
 }
 
 impl Run for ExportArgs {
@@ -76,13 +84,15 @@ impl ExportArgs {
         };
         match exported {
             Ok(notes) => {
-                notes.iter().for_each(|note| output::note(note));
+                output::notes(notes);
                 Ok(Exit::Success)
             }
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe && self.output.is_none() => Ok(Exit::Success),
             Err(error) => {
-                let place =
-                    self.output.as_ref().map_or_else(|| "standard output".into(), |path| path.display().to_string());
+                let place = match &self.output {
+                    Some(path) => path.display().to_string(),
+                    None => "standard output".into(),
+                };
                 Err(Failure::run(anyhow::Error::new(error).context(format!("cannot write {place}"))))
             }
         }

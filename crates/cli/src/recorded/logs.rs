@@ -43,8 +43,14 @@ impl OutputFile {
         if !folder.is_dir() {
             return Vec::new();
         }
-        let files = (1..=peers).map(|peer| Self { peer, path: folder.join(format!("peer-{peer}.log")) });
-        files.filter(|file| file.path.symlink_metadata().is_ok_and(|it| it.is_file() && it.len() > 0)).collect()
+        let mut files = Vec::new();
+        for peer in 1..=peers {
+            let path = folder.join(format!("peer-{peer}.log"));
+            if path.symlink_metadata().is_ok_and(|metadata| metadata.is_file() && metadata.len() > 0) {
+                files.push(Self { peer, path });
+            }
+        }
+        files
     }
 
     fn print(&self, host: &str) -> std::io::Result<()> {
@@ -56,9 +62,17 @@ impl OutputFile {
     }
 }
 
+/// The output of all peers of a run.
+struct RunOutput {
+    logs: Logs,
+    /// The number of peers.
+    peers: u32,
+    files: Vec<OutputFile>,
+}
+
 impl Run for LogsArgs {
     fn run(self, context: &Context) -> CommandResult {
-        let (mut logs, peers, mut files) = self.read(context)?;
+        let RunOutput { mut logs, peers, mut files } = self.read(context)?;
         logs.notes.extend(logs.unready.values().map(|lack| format!("not ready at the end: {lack}")));
         if let Some(host) = &self.host {
             let peer = find_host(host, &logs, peers)?;
@@ -80,14 +94,16 @@ impl Run for LogsArgs {
         } else {
             print_text(&logs, &files).map_err(Failure::Run)?;
         }
-        logs.notes.iter().for_each(|note| output::warning(&escape::terminal(note).to_string()));
+        for note in &logs.notes {
+            output::warning(&escape::terminal(note).to_string());
+        }
         Ok(Exit::Success)
     }
 }
 
 impl LogsArgs {
-    /// Returns the logs of all peers, how many peers there are, and their output files.
-    fn read(&self, context: &Context) -> Result<(Logs, u32, Vec<OutputFile>), Failure> {
+    /// Reads the output from a recording, or simulates a saved failure for it.
+    fn read(&self, context: &Context) -> Result<RunOutput, Failure> {
         let is_latest = self.run == "latest";
         let run = match context.folders.open(&self.run) {
             Err(_) if Gallery::is_file_name(&self.run) => return self.simulate(context),
@@ -97,18 +113,19 @@ impl LogsArgs {
             }
             recorded => recorded?,
         };
-        let (mut logs, file) = (Logs::of(&run, None), run.file());
+        let mut logs = Logs::of(&run, None);
+        let file = run.file();
         if is_latest {
             output::note(&format!("the latest recorded run is {}", file.name));
         }
         if file.state != State::Ended {
             logs.notes.push(format!("the last lines may be missing: the run is {}", file.state));
         }
-        Ok((logs, file.peers, OutputFile::all(run.folder(), file.peers)))
+        Ok(RunOutput { logs, peers: file.peers, files: OutputFile::all(run.folder(), file.peers) })
     }
 
     /// Runs an experiment file. If that ends with an error, the output up to it is kept.
-    fn simulate(&self, context: &Context) -> Result<(Logs, u32, Vec<OutputFile>), Failure> {
+    fn simulate(&self, context: &Context) -> Result<RunOutput, Failure> {
         let workbench = context.workbench()?.open(&self.run)?;
         let file = workbench.describe_run_of(&self.run)?;
         let mut logs = Logs::default();
@@ -117,21 +134,27 @@ impl LogsArgs {
             Err(problem) => logs.notes.push(problem.to_string()),
             Ok(()) => {}
         }
-        Ok((logs, file.peers, Vec::new()))
+        Ok(RunOutput { logs, peers: file.peers, files: Vec::new() })
     }
 }
 
+/// Returns the number of the peer that `host` names or numbers.
 fn find_host(host: &str, logs: &Logs, peers: u32) -> Result<u32, Problem> {
-    let named = logs.names.iter().find(|(_, name)| *name == host).map(|(peer, _)| peer as u32);
-    let numbered = host.parse().ok().filter(|peer| (1..=peers).contains(peer));
-    named.or(numbered).ok_or_else(|| {
-        let names: Vec<&str> = logs.names.iter().map(|(_, name)| name).collect();
-        Problem::new(format!("the run has no host {host:?}")).next(if names.is_empty() {
-            format!("its peers are numbered 1 to {peers}")
-        } else {
-            format!("its hosts are {}", names.join(", "))
-        })
-    })
+    if let Some((peer, _)) = logs.names.iter().find(|(_, name)| *name == host) {
+        return Ok(peer as u32);
+    }
+    if let Ok(peer) = host.parse()
+        && (1..=peers).contains(&peer)
+    {
+        return Ok(peer);
+    }
+    let names: Vec<&str> = logs.names.iter().map(|(_, name)| name).collect();
+    let advice = if names.is_empty() {
+        format!("its peers are numbered 1 to {peers}")
+    } else {
+        format!("its hosts are {}", names.join(", "))
+    };
+    Err(Problem::new(format!("the run has no host {host:?}")).next(advice))
 }
 
 fn print_json(logs: &Logs) {
@@ -148,20 +171,25 @@ fn print_json(logs: &Logs) {
     output::json(&json!({ "lines": lines.collect::<Vec<_>>(), "notes": logs.notes }));
 }
 
-fn print_text(logs: &Logs, files: &[OutputFile]) -> anyhow::Result<()> {
-    let origin = |line: &Line| match line.kind {
+/// Returns the label of a line: the name of the host that printed it, or the kind of event that it reports.
+fn origin(line: &Line, logs: &Logs) -> String {
+    match line.kind {
         LineKind::Output => logs.names.of(line.peer),
         LineKind::Violation => "violated".into(),
         LineKind::Health => "health".into(),
         _ => "fault".into(),
-    };
-    let width = logs.lines.iter().map(|line| origin(line).chars().count()).max().unwrap_or(0);
+    }
+}
+
+fn print_text(logs: &Logs, files: &[OutputFile]) -> anyhow::Result<()> {
+    let width = logs.lines.iter().map(|line| origin(line, logs).chars().count()).max().unwrap_or(0);
     for line in &logs.lines {
         let is_output = line.kind == LineKind::Output;
         let separator = if is_output { '|' } else { '!' };
+        let origin = origin(line, logs);
         for text in line.text.lines() {
-            let row = format!("{:>10.6} s  {:width$} {separator} {text}", line.time.as_secs_f64(), origin(line));
-            // A pipe may lead to a terminal, too.
+            let row = format!("{:>10.6} s  {origin:width$} {separator} {text}", line.time.as_secs_f64());
+            // Control characters are escaped for a pipe too, since that may lead to a terminal.
             let row = escape::terminal(&row).to_string();
             output::line(&if is_output { row } else { output::strong(&row) });
         }

@@ -107,8 +107,7 @@ pub struct Claim {
 impl Table {
     /// Creates an empty table from a title and the name and unit of each column.
     pub fn new(title: &str, columns: &[(&str, Unit)]) -> Self {
-        let column = |&(name, unit): &(&str, Unit)| Column { name: name.into(), unit };
-        let columns = columns.iter().map(column).collect();
+        let columns = columns.iter().map(|&(name, unit)| Column { name: name.into(), unit }).collect();
         Self { title: title.into(), columns, rows: Vec::new(), claims: Vec::new() }
     }
 

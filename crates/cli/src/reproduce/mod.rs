@@ -127,14 +127,16 @@ impl Run for ReproduceArgs {
 }
 
 fn find(name: &str) -> Result<&'static Reproduction, Problem> {
-    let names = || all().into_iter().map(|one| one.name);
-    all().into_iter().find(|one| one.name == name).ok_or_else(|| {
-        let next = match did_you_mean(name, names()) {
-            Some(meant) => format!("did you mean {meant}?"),
-            None => format!("available: {}", names().collect::<Vec<_>>().join(", ")),
-        };
-        Problem::field("name", format!("unknown reproduction \"{name}\"")).next(next)
-    })
+    let all = all();
+    if let Some(reproduction) = all.iter().find(|reproduction| reproduction.name == name) {
+        return Ok(reproduction);
+    }
+    let names: Vec<&str> = all.iter().map(|reproduction| reproduction.name).collect();
+    let next = match did_you_mean(name, names.iter().copied()) {
+        Some(meant) => format!("did you mean {meant}?"),
+        None => format!("available: {}", names.join(", ")),
+    };
+    Err(Problem::field("name", format!("unknown reproduction \"{name}\"")).next(next))
 }
 
 fn check_part(what: &Reproduction, part: &str) -> Result<(), Problem> {

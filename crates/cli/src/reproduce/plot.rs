@@ -19,7 +19,7 @@ const COLORS: [RGBColor; 6] = [
     RGBColor(230, 159, 0),
 ];
 
-type Failed = DrawingAreaErrorKind<io::Error>;
+type DrawError = DrawingAreaErrorKind<io::Error>;
 
 /// The line chart of a table. The first column is the x axis, and each distinct value in a text column gets a curve.
 struct Plot<'a> {
@@ -41,42 +41,66 @@ struct Curve {
 pub(super) fn svg(findings: &Findings) -> io::Result<String> {
     let plots: Vec<Plot<'_>> = findings.tables.iter().map(Plot::of).filter(|plot| !plot.curves.is_empty()).collect();
     let mut svg = String::new();
-    let (width, height) = SIZE;
-    {
-        let root = SVGBackend::with_string(&mut svg, (width, height * plots.len().max(1) as u32)).into_drawing_area();
-        let draw = || -> Result<(), Failed> {
-            root.fill(&WHITE)?;
-            let areas = root.split_evenly((plots.len().max(1), 1));
-            areas.iter().zip(&plots).try_for_each(|(area, plot)| plot.draw(area))?;
-            root.present()
-        };
-        draw().map_err(io::Error::other)?;
-    }
+    draw_all(&plots, &mut svg).map_err(io::Error::other)?;
     Ok(svg)
+}
+
+/// Draws the plots one below the other.
+fn draw_all(plots: &[Plot<'_>], svg: &mut String) -> Result<(), DrawError> {
+    let (width, height) = SIZE;
+    let count = plots.len().max(1);
+    let root = SVGBackend::with_string(svg, (width, height * count as u32)).into_drawing_area();
+    root.fill(&WHITE)?;
+    for (area, plot) in root.split_evenly((count, 1)).iter().zip(plots) {
+        plot.draw(area)?;
+    }
+    root.present()
+}
+
+/// Returns the columns that are drawn. All curves share the y axis, so these are the columns with the unit of the first
+/// numeric one, except a ratio.
+fn plotted_columns(table: &Table) -> Vec<usize> {
+    let mut plotted = Vec::new();
+    let mut axis_unit = None;
+    for (index, column) in table.columns.iter().enumerate().skip(1) {
+        let is_quantity = matches!(column.unit, Unit::Number | Unit::Seconds) && column.name != "ratio";
+        if is_quantity && *axis_unit.get_or_insert(column.unit) == column.unit {
+            plotted.push(index);
+        }
+    }
+    plotted
+}
+
+/// Returns the first column after the x axis that has only text. Its values name the curves.
+fn name_column(table: &Table) -> Option<usize> {
+    (1..table.columns.len()).find(|&column| table.rows.iter().all(|row| matches!(row[column], Cell::Text(_))))
+}
+
+/// Returns the index of `item` in `items`, to which it is added if it is missing.
+fn index_or_push<T: PartialEq>(items: &mut Vec<T>, item: T) -> usize {
+    if let Some(index) = items.iter().position(|known| *known == item) {
+        return index;
+    }
+    items.push(item);
+    items.len() - 1
 }
 
 impl<'a> Plot<'a> {
     fn of(table: &'a Table) -> Self {
         let mut x_labels: Vec<String> = Vec::new();
-        let is_text = |column: &usize| table.rows.iter().all(|row| matches!(row[*column], Cell::Text(_)));
-        let names = (1..table.columns.len()).find(is_text);
-        // All curves share the y axis, so plot only columns with the same unit, and omit the ratio column.
-        let numbers: Vec<usize> = (1..table.columns.len())
-            .filter(|&column| matches!(table.columns[column].unit, Unit::Number | Unit::Seconds))
-            .filter(|&column| table.columns[column].name != "ratio")
-            .collect();
-        let unit = numbers.first().map(|&first| table.columns[first].unit);
+        let name_column = name_column(table);
+        let plotted = plotted_columns(table);
         let mut curves: Vec<Curve> = Vec::new();
         for row in &table.rows {
-            let place = row[0].plain();
-            let x = x_labels.iter().position(|known| *known == place).unwrap_or_else(|| {
-                x_labels.push(place);
-                x_labels.len() - 1
-            });
-            for &column in numbers.iter().filter(|column| Some(table.columns[**column].unit) == unit) {
+            let x = index_or_push(&mut x_labels, row[0].plain());
+            for &column in &plotted {
                 let Cell::Number(y) = row[column] else { continue };
-                let (of, is_published) = (&table.columns[column].name, table.columns[column].name == "paper");
-                let name = names.map_or_else(|| of.clone(), |names| row[names].plain());
+                let heading = &table.columns[column].name;
+                let is_published = heading == "paper";
+                let name = match name_column {
+                    Some(name_column) => row[name_column].plain(),
+                    None => heading.clone(),
+                };
                 let point = (x as f64, y);
                 match curves.iter_mut().find(|curve| curve.name == name && curve.is_published == is_published) {
                     Some(curve) => curve.points.push(point),
@@ -87,32 +111,43 @@ impl<'a> Plot<'a> {
         Self { table, x_labels, curves }
     }
 
-    fn draw(&self, area: &DrawingArea<SVGBackend<'_>, plotters::coord::Shift>) -> Result<(), Failed> {
-        let points = || self.curves.iter().flat_map(|curve| &curve.points).map(|point| point.1);
-        let (least, most) = (points().fold(0.0, f64::min), points().fold(0.0, f64::max));
+    /// Returns the label of a tick on the x axis. A tick between two values has none.
+    fn x_label(&self, x: f64) -> String {
+        let is_whole = (x - x.round()).abs() < 1e-6;
+        match self.x_labels.get(x.round().max(0.0) as usize) {
+            Some(label) if is_whole => label.clone(),
+            _ => String::new(),
+        }
+    }
+
+    fn draw(&self, area: &DrawingArea<SVGBackend<'_>, plotters::coord::Shift>) -> Result<(), DrawError> {
+        let mut least = 0.0_f64;
+        let mut most = 0.0_f64;
+        for &(_, y) in self.curves.iter().flat_map(|curve| &curve.points) {
+            least = least.min(y);
+            most = most.max(y);
+        }
         let right = (self.x_labels.len().max(2) - 1) as f64;
-        // Leave room for the legend on the right.
-        let names = 0.3 * right;
+        let legend_width = 0.3 * right;
         let mut chart = ChartBuilder::on(area)
             .caption(&self.table.title, ("sans-serif", 17))
             .margin(14)
             .x_label_area_size(44)
             .y_label_area_size(56)
-            .build_cartesian_2d(-0.05 * right..right + names, least..most * 1.08 + f64::MIN_POSITIVE)?;
-        let place = |x: &f64| {
-            let is_whole = (x - x.round()).abs() < 1e-6;
-            self.x_labels.get(x.round().max(0.0) as usize).filter(|_| is_whole).cloned().unwrap_or_default()
-        };
-        let mesh = &mut chart.configure_mesh();
-        mesh.disable_x_mesh().x_labels(self.x_labels.len() * 2 + 1).x_label_formatter(&place);
-        mesh.x_desc(&self.table.columns[0].name).light_line_style(TRANSPARENT).draw()?;
+            .build_cartesian_2d(-0.05 * right..right + legend_width, least..most * 1.08 + f64::MIN_POSITIVE)?;
+        chart
+            .configure_mesh()
+            .disable_x_mesh()
+            .x_labels(self.x_labels.len() * 2 + 1)
+            .x_label_formatter(&|x| self.x_label(*x))
+            .x_desc(&self.table.columns[0].name)
+            .light_line_style(TRANSPARENT)
+            .draw()?;
         let mut names: Vec<&str> = Vec::new();
         for curve in &self.curves {
-            let nth = names.iter().position(|name| *name == curve.name).unwrap_or_else(|| {
-                names.push(&curve.name);
-                names.len() - 1
-            });
-            let style = COLORS[nth % COLORS.len()].stroke_width(2);
+            // A published curve has the colour of our curve with the same name.
+            let color = COLORS[index_or_push(&mut names, &curve.name) % COLORS.len()];
+            let style = color.stroke_width(2);
             if curve.is_published {
                 chart.draw_series(DashedLineSeries::new(curve.points.iter().copied(), 5, 5, style))?;
                 continue;

@@ -65,8 +65,9 @@ impl<'a> Session<'a> {
         work: impl Fn(T) -> R + Sync,
     ) -> Result<Vec<R>, Halt> {
         let total = jobs.len() as u64;
-        let (queue, done) = (Mutex::new(jobs.into_iter().enumerate()), Mutex::new(Vec::new()));
-        let work = || {
+        let queue = Mutex::new(jobs.into_iter().enumerate());
+        let done = Mutex::new(Vec::new());
+        let worker = || {
             while !self.interrupt.is_asked() {
                 let Some((place, job)) = lock(&queue).next() else { return };
                 let worked = work(job);
@@ -77,8 +78,10 @@ impl<'a> Session<'a> {
         };
         let threads = std::thread::available_parallelism().map_or(1, |threads| threads.get());
         std::thread::scope(|scope| {
-            (1..threads).for_each(|_| drop(scope.spawn(work)));
-            work();
+            for _ in 1..threads {
+                scope.spawn(worker);
+            }
+            worker();
         });
         self.bar.clear();
         if self.interrupt.is_asked() {
@@ -97,12 +100,9 @@ impl<'a> Session<'a> {
         let handle = self.workbench.start(resolved, Box::new(Watch { sink: Some(sink), back }))?;
         self.interrupt.tell(handle.stopper());
         let file = handle.wait();
-        match (file.outcome, file.error) {
-            (Some(Outcome::Completed), None) => {}
-            (outcome, error) => {
-                let outcome = outcome.unwrap_or(Outcome::Failed);
-                return Err(anyhow!("a run of {} ended as {outcome}: {}", file.experiment, error.unwrap_or_default()));
-            }
+        if file.outcome != Some(Outcome::Completed) || file.error.is_some() {
+            let outcome = file.outcome.unwrap_or(Outcome::Failed);
+            return Err(anyhow!("a run of {} ended as {outcome}: {}", file.experiment, file.error.unwrap_or_default()));
         }
         sinks.recv().map_err(|_| anyhow!("a run of {} ended without a result", file.experiment))
     }
@@ -126,8 +126,10 @@ impl<S: Sink + Send> Observer for Watch<S> {
     }
 
     fn ended(&mut self, _: &RunFile) {
-        // The receiver is gone if the run failed to start.
-        let _ = self.sink.take().map(|sink| self.back.send(sink));
+        if let Some(sink) = self.sink.take() {
+            // The receiver is gone if the run failed to start.
+            _ = self.back.send(sink);
+        }
     }
 }
 

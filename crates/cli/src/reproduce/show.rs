@@ -19,18 +19,25 @@ pub(super) fn list(all: &[&Reproduction]) {
 pub(super) fn findings(what: &Reproduction, findings: &Findings, seed: u64) {
     output::line(&format!("{}  {}", output::strong(what.title), output::quiet(&format!("seed {seed}"))));
     output::line(&output::quiet(what.source));
-    findings.tables.iter().for_each(table);
-    notes(&findings.notes);
+    for table in &findings.tables {
+        print_table(table);
+    }
+    print_notes(&findings.notes);
     let claims = findings.tables.iter().flat_map(|table| &table.claims);
-    let (all, held) = claims.fold((0, 0), |(all, held), claim| (all + 1, held + u64::from(claim.holds)));
+    let all = claims.clone().count();
+    let held = claims.filter(|claim| claim.holds).count();
     output::line(&format!("\n{} of {all} claims hold", output::strong(&held.to_string())));
 }
 
-fn table(table: &Table) {
+/// Whether a column has no text, and so is aligned to the right.
+fn is_numeric(table: &Table, column: usize) -> bool {
+    !table.rows.iter().any(|row| matches!(row.get(column), Some(Cell::Text(_))))
+}
+
+fn print_table(table: &Table) {
     output::line(&format!("\n{}", output::strong(&table.title)));
     let names: Vec<&str> = table.columns.iter().map(|column| column.name.as_str()).collect();
-    let is_number = |place: &usize| !table.rows.iter().any(|row| matches!(row.get(*place), Some(Cell::Text(_))));
-    let numbers: Vec<usize> = (0..names.len()).filter(is_number).collect();
+    let numbers: Vec<usize> = (0..names.len()).filter(|&column| is_numeric(table, column)).collect();
     let mut written = output::table(&names, &numbers);
     for row in &table.rows {
         let cells = row.iter().zip(&table.columns).map(|(cell, column)| words(cell, column.unit));
@@ -43,16 +50,19 @@ fn table(table: &Table) {
 }
 
 /// Prints the notes as a table, which wraps them at word boundaries.
-fn notes(notes: &[String]) {
+fn print_notes(notes: &[String]) {
     if notes.is_empty() {
         return;
     }
     output::line("");
     let mut table = output::plain_table();
-    notes.iter().for_each(|note| _ = table.add_row(["-", note]));
+    for note in notes {
+        table.add_row(["-", note]);
+    }
     output::print(&table);
 }
 
+/// Formats a cell for reading, in its column's unit.
 fn words(cell: &Cell, unit: Unit) -> String {
     match (cell, unit) {
         (Cell::Text(text), _) => text.clone(),

@@ -1,32 +1,42 @@
-//! Says how much of its programs a search has reached.
+//! Describes the code coverage of a search, for the terminal and for the page.
 
 use rumormill_run::{FileReached, Found};
 use rumormill_trace::{CoverageCurve, UnreachedFunctions};
 
 use crate::output;
 
-/// The most files that the screen names.
+/// The maximum number of files that are named on the terminal.
 const FILES_MAX: usize = 3;
 
+/// The note for a search that had to turn coverage off.
 pub(super) const GIVEN_UP: &str =
     "runs have differed, so the search was repeated without its breakpoints for code coverage";
 
+/// Formats how many of a file's functions were reached.
 fn share_of(file: &FileReached) -> String {
     format!("{} of {}", output::count(file.reached), output::plural(file.functions, "function"))
 }
 
-/// Returns the line of a pass, which is empty without any such program.
-pub(super) fn line(Found { code, growth, .. }: &Found) -> String {
-    let name_of = |file: &FileReached| file.path.rsplit('/').next().unwrap_or_default().to_string();
-    let files = code.files.iter().take(FILES_MAX).map(|file| format!("{} of {}", share_of(file), name_of(file)));
-    let edges = (code.edges > 0).then(|| output::plural(code.edges, "edge"));
-    let reached = Vec::from_iter(files.chain(edges)).join(", ");
-    match growth.code.0.last().filter(|_| !reached.is_empty()) {
-        Some((run, _)) => format!("{reached}; the last new code in run {}", output::count(*run)),
-        None => reached,
+/// Summarizes the coverage in one line, which is empty if no program's coverage was measured.
+pub(super) fn line(found: &Found) -> String {
+    let mut parts = Vec::new();
+    for file in found.code.files.iter().take(FILES_MAX) {
+        let name = file.path.rsplit('/').next().unwrap_or_default();
+        parts.push(format!("{} of {name}", share_of(file)));
     }
+    if found.code.edges > 0 {
+        parts.push(output::plural(found.code.edges, "edge"));
+    }
+    let mut line = parts.join(", ");
+    if !line.is_empty()
+        && let Some((run, _)) = found.growth.code.0.last()
+    {
+        line += &format!("; the last new code in run {}", output::count(*run));
+    }
+    line
 }
 
+/// Returns the page's charts of how the coverage grew from run to run.
 pub(super) fn curves(Found { growth, .. }: &Found) -> Vec<CoverageCurve> {
     let curves = [
         ("States and events reached, by run", &growth.situations),
@@ -35,13 +45,16 @@ pub(super) fn curves(Found { growth, .. }: &Found) -> Vec<CoverageCurve> {
     curves.map(|(title, curve)| CoverageCurve { title, runs: growth.runs, counts: curve.0.clone() }).into()
 }
 
+/// Returns the page's lists of the functions that no run reached, one for each file.
 pub(super) fn unreached(found: &Found) -> Vec<UnreachedFunctions> {
-    let describe = |file: &FileReached| {
-        let unnamed = file.functions - file.reached - file.never_reached.len() as u64;
-        let advice =
-            (unnamed > 0).then(|| format!("; {} others have no name, as it is stripped", output::count(unnamed)));
-        let title = format!("{}: {} reached{}", file.path, share_of(file), advice.unwrap_or_default());
-        UnreachedFunctions { title, names: file.never_reached.clone() }
-    };
-    found.code.files.iter().map(describe).collect()
+    found.code.files.iter().map(unreached_in).collect()
+}
+
+fn unreached_in(file: &FileReached) -> UnreachedFunctions {
+    let mut title = format!("{}: {} reached", file.path, share_of(file));
+    let unnamed = file.functions - file.reached - file.never_reached.len() as u64;
+    if unnamed > 0 {
+        title += &format!("; {} others have no name, as it is stripped", output::count(unnamed));
+    }
+    UnreachedFunctions { title, names: file.never_reached.clone() }
 }

@@ -5,68 +5,66 @@ use rumormill_core::property::label;
 use rumormill_run::{Cause, Failure, Found};
 use rumormill_trace::{Finding, Suite, Trend};
 
-use super::{former, next, program, shell_word};
+use super::{former, next, program, shell_word, table_rows};
 use crate::cluster::args::FindingArgs;
 use crate::output;
 
-/// A screen has room for so many findings. The report has all.
+/// The maximum number of findings that are listed on the terminal. The page has all.
 const LISTED_MAX: usize = 6;
 
 /// Returns the findings of the last report. A search reads them before it begins, so that a bad file costs no time.
 pub(crate) fn previous(args: &FindingArgs) -> Result<Vec<Finding>, crate::Failure> {
-    // A nightly job names the last report also in its first night.
-    let Some(file) = args.previous.as_ref().or(args.report.as_ref()).filter(|file| file.exists()) else {
-        args.previous
-            .iter()
-            .for_each(|file| output::warning(&format!("{} does not exist, so all findings are new", file.display())));
+    let Some(file) = &args.previous else {
+        // The file that `--report` is about to replace may be anything.
+        if let Some(file) = &args.report
+            && file.exists()
+            && let Ok(Some(findings)) = Finding::read_all(file)
+        {
+            return Ok(findings);
+        }
         return Ok(Vec::new());
     };
-    let wrong = |why: &str| crate::Failure::input(anyhow::anyhow!("{}: {why}", file.display()));
-    match Finding::read_all(file) {
-        Ok(Some(findings)) => Ok(findings),
-        _ if args.previous.is_none() => Ok(Vec::new()),
-        Ok(None) => Err(wrong("it is not the report of a search; pass a file that --report has written")),
-        Err(why) => Err(wrong(&why)),
+    // A missing file is no error, because a nightly job names its last report in the first night too.
+    if !file.exists() {
+        output::warning(&format!("{} does not exist, so all findings are new", file.display()));
+        return Ok(Vec::new());
     }
+    let why = match Finding::read_all(file) {
+        Ok(Some(findings)) => return Ok(findings),
+        Ok(None) => "it is not the report of a search; pass a file that --report has written".to_string(),
+        Err(why) => why.to_string(),
+    };
+    Err(crate::Failure::input(anyhow::anyhow!("{}: {why}", file.display())))
 }
 
+/// Returns the shrunk failures. A cause has at most one.
 pub(super) fn failures(found: &Found) -> impl Iterator<Item = &Failure> {
     found.failure.iter().chain(&found.further)
 }
 
+/// Returns the shrunk failure of the finding with this name.
+pub(super) fn failure_named<'a>(found: &'a Found, name: &str) -> Option<&'a Failure> {
+    failures(found).find(|failure| failure.name == name)
+}
+
+/// Returns a finding for each cause, in the order of the causes, and then those of `previous` that are gone.
 pub(super) fn all(found: &Found, previous: &[Finding], accepted: &[String]) -> Vec<Finding> {
-    let of_cause = |cause: &Cause| {
-        let name = cause.name();
-        let failure = failures(found).find(|failure| failure.name == name);
-        let nondeterminism = found.nondeterminism.as_ref().filter(|_| cause.cause == "nondeterminism");
-        let seeds = Vec::from_iter(cause.seeds.iter().map(u64::to_string)).join(", ");
-        let text =
-            nondeterminism.map_or(format!("no verdict or no shrunk run for the seeds {seeds}"), |it| it.text.clone());
-        Finding {
-            headline: failure.map_or(text.lines().next().unwrap_or_default().into(), |it| it.headline.clone()),
-            count: cause.count,
-            trend: Trend::New,
-            is_accepted: false,
-            former_names: Some(Vec::new()),
-            details: failure.map_or(vec![text], |failure| failure.screen.clone()),
-            commands: failure.map(next::of).unwrap_or_default(),
-            name,
-        }
-    };
-    let mut findings = Vec::from_iter(found.causes.iter().map(of_cause));
+    let mut findings: Vec<Finding> = found.causes.iter().map(|cause| new_finding(found, cause)).collect();
     let mut gone = Vec::new();
     for old in previous {
-        let heirs = former::heirs(old, &found.causes, &findings);
+        let successors = former::successors(old, &found.causes, &findings);
         // If an old name now stands for several findings, nobody can tell which of them the user has accepted.
-        if let [only] = heirs[..] {
-            former::inherit(old, &mut findings[only]);
+        if let [only] = successors[..] {
+            former::inherit_names(old, &mut findings[only]);
         }
         if old.trend == Trend::Gone {
             continue;
         }
-        heirs.iter().for_each(|heir| findings[*heir].trend = Trend::Ongoing);
-        if heirs.is_empty() {
+        if successors.is_empty() {
             gone.push(Finding { trend: Trend::Gone, count: 0, is_accepted: false, ..old.clone() });
+        }
+        for index in successors {
+            findings[index].trend = Trend::Ongoing;
         }
     }
     for finding in &mut findings {
@@ -76,6 +74,41 @@ pub(super) fn all(found: &Found, previous: &[Finding], accepted: &[String]) -> V
     findings
 }
 
+/// Describes a cause as a finding that is new and not accepted.
+fn new_finding(found: &Found, cause: &Cause) -> Finding {
+    let mut finding = Finding {
+        name: cause.name(),
+        headline: String::new(),
+        count: cause.count,
+        trend: Trend::New,
+        is_accepted: false,
+        former_names: Some(Vec::new()),
+        details: Vec::new(),
+        commands: Vec::new(),
+    };
+    if let Some(failure) = failure_named(found, &finding.name) {
+        finding.headline = failure.headline.clone();
+        finding.details = failure.screen.clone();
+        finding.commands = next::of(failure);
+    } else {
+        let text = describe_unshrunk(found, cause);
+        finding.headline = text.lines().next().unwrap_or_default().into();
+        finding.details = vec![text];
+    }
+    finding
+}
+
+/// Describes a cause that has no shrunk failure.
+fn describe_unshrunk(found: &Found, cause: &Cause) -> String {
+    if cause.cause == "nondeterminism"
+        && let Some(nondeterminism) = &found.nondeterminism
+    {
+        return nondeterminism.text.clone();
+    }
+    let seeds: Vec<String> = cause.seeds.iter().map(u64::to_string).collect();
+    format!("no verdict or no shrunk run for the seeds {}", seeds.join(", "))
+}
+
 /// Whether a finding fails the search.
 pub(super) fn is_open(finding: &Finding) -> bool {
     finding.trend != Trend::Gone && !finding.is_accepted
@@ -83,52 +116,88 @@ pub(super) fn is_open(finding: &Finding) -> bool {
 
 /// Counts the runs that have ended with a verdict.
 pub(super) fn runs(found: &Found) -> u64 {
-    let rows = found.table.iter().flat_map(|table| &table.rows).filter(|row| row.failure.is_none()).count();
-    found.held + found.summary.branches + rows as u64 + found.causes.iter().map(|cause| cause.count).sum::<u64>()
+    let passed_rows = table_rows(found).iter().filter(|row| row.failure.is_none()).count() as u64;
+    let failed: u64 = found.causes.iter().map(|cause| cause.count).sum();
+    found.held + found.summary.branches + passed_rows + failed
 }
 
-/// Counts the findings in a sentence.
+/// Counts the findings in a sentence, such as `FAILED: 2 findings in 90 runs (1 new, 1 ongoing)`.
 pub(super) fn headline(found: &Found, findings: &[Finding]) -> String {
-    let count = |is_one: fn(&Finding) -> bool| findings.iter().filter(|finding| is_one(finding)).count() as u64;
-    let kinds = [
-        ("new", count(|it| it.trend == Trend::New)),
-        ("ongoing", count(|it| it.trend == Trend::Ongoing)),
-        ("accepted", count(|it| it.is_accepted)),
-        ("gone", count(|it| it.trend == Trend::Gone)),
+    let gone = count_with_trend(findings, Trend::Gone);
+    let counts = [
+        (count_with_trend(findings, Trend::New), "new"),
+        (count_with_trend(findings, Trend::Ongoing), "ongoing"),
+        (findings.iter().filter(|finding| finding.is_accepted).count(), "accepted"),
+        (gone, "gone"),
     ];
-    let kinds =
-        Vec::from_iter(kinds.iter().filter(|(_, count)| *count > 0).map(|(kind, count)| format!("{count} {kind}")));
+    let mut kinds = Vec::new();
+    for (count, kind) in counts {
+        if count > 0 {
+            kinds.push(format!("{count} {kind}"));
+        }
+    }
     let verdict = if findings.iter().any(is_open) { "FAILED:" } else { "Only accepted failures:" };
-    let present = output::plural(count(|it| it.trend != Trend::Gone), "finding");
+    let present = output::plural((findings.len() - gone) as u64, "finding");
     format!("{verdict} {present} in {} ({})", output::plural(runs(found), "run"), kinds.join(", "))
 }
 
+fn count_with_trend(findings: &[Finding], trend: Trend) -> usize {
+    findings.iter().filter(|finding| finding.trend == trend).count()
+}
+
+/// Lists the findings, open and new ones first, and prints the commands for the first.
 pub(super) fn print(found: &Found, findings: &[Finding]) {
-    let mut listed = Vec::from_iter(findings);
-    listed.sort_by_key(|finding| (!is_open(finding), finding.trend != Trend::New));
+    let mut sorted = Vec::from_iter(findings);
+    sorted.sort_by_key(|finding| (!is_open(finding), finding.trend != Trend::New));
     output::line("");
-    for finding @ Finding { name, headline, count, .. } in listed.iter().take(LISTED_MAX) {
-        let runs =
-            if *count == 0 { "not seen this time".into() } else { format!("in {}", output::plural(*count, "run")) };
-        let file = failures(found).find(|failure| failure.name == *name).map(|it| format!("; {}", it.file.display()));
-        output::line(&console::truncate_str(&format!("{:>7}  {headline}", finding.trend.to_string()), WIDTH, "…"));
-        let accepted = if finding.is_accepted { ", accepted" } else { "" };
-        output::line(&output::quiet(&format!("{:9}{name}, {runs}{accepted}{}", "", file.unwrap_or_default())));
+    for finding in sorted.iter().take(LISTED_MAX) {
+        print_one(found, finding);
     }
-    if listed.len() > LISTED_MAX {
-        output::line(&format!("{:9}and {} more, which --report lists", "", listed.len() - LISTED_MAX));
+    if sorted.len() > LISTED_MAX {
+        output::line(&format!("{:9}and {} more, which --report lists", "", sorted.len() - LISTED_MAX));
     }
-    if let Some(first) = listed.first().filter(|finding| is_open(finding)) {
+    if let Some(first) = sorted.first()
+        && is_open(first)
+    {
         next::print(&first.commands);
-        let (program, name) = (program(), shell_word(&first.name));
-        output::line(&format!("To let `{program} explore` pass despite a known finding, add: --accept {name}"));
+        let name = shell_word(&first.name);
+        output::line(&format!("To let `{} explore` pass despite a known finding, add: --accept {name}", program()));
     }
 }
 
-pub(super) fn junit(title: &str, found: &Found, findings: &[Finding], doubt: Option<String>) -> String {
-    let has_held = |name: &&String| found.causes.iter().all(|cause| cause.cause != **name);
-    let held = found.checked.iter().filter(has_held).map(|name| label(name).into()).collect();
-    let vacuous = super::pass::unchecked(found).into_iter().map(String::from).filter(|name| has_held(&name));
-    let vacuous = vacuous.map(|name| label(&name).into()).collect();
-    rumormill_trace::junit(&Suite { title, findings, held, vacuous, doubt })
+/// Prints a finding's headline, and below it the name, the number of runs and the saved file.
+fn print_one(found: &Found, finding: &Finding) {
+    let headline = format!("{:>7}  {}", finding.trend.to_string(), finding.headline);
+    output::line(&console::truncate_str(&headline, WIDTH, "…"));
+
+    let runs = match finding.count {
+        0 => "not seen this time".into(),
+        count => format!("in {}", output::plural(count, "run")),
+    };
+    let mut details = format!("{:9}{}, {runs}", "", finding.name);
+    if finding.is_accepted {
+        details += ", accepted";
+    }
+    if let Some(failure) = failure_named(found, &finding.name) {
+        details += &format!("; {}", failure.file.display());
+    }
+    output::line(&output::quiet(&details));
+}
+
+/// Formats the result as JUnit XML, with a test case for each finding and for each property that has none.
+pub(super) fn junit(title: &str, found: &Found, findings: &[Finding], doubt: Option<&str>) -> String {
+    let held = labels_of_unviolated(found, found.checked.iter().map(String::as_str));
+    let vacuous = labels_of_unviolated(found, super::pass::unchecked(found));
+    rumormill_trace::junit(&Suite { title, findings, held, vacuous, doubt: doubt.map(String::from) })
+}
+
+/// Returns the labels of those `properties` that no run violated.
+fn labels_of_unviolated<'a>(found: &Found, properties: impl IntoIterator<Item = &'a str>) -> Vec<String> {
+    let mut labels = Vec::new();
+    for property in properties {
+        if found.causes.iter().all(|cause| cause.cause != property) {
+            labels.push(label(property).into());
+        }
+    }
+    labels
 }

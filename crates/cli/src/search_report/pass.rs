@@ -1,4 +1,4 @@
-//! Says what a search has checked, what it has tried, and what not.
+//! The evidence for a pass: what a search has checked and tried, and what it has not.
 
 use rumormill_check::RUNTIME_PROPERTIES;
 use rumormill_core::explanation::WIDTH;
@@ -7,7 +7,10 @@ use rumormill_run::Found;
 
 use crate::output;
 
-/// The kinds of faults that a pass is about, each with the names of its entries in a plan.
+/// The maximum number of lines of one labelled row.
+const ROW_LINES_MAX: usize = 3;
+
+/// The kinds of faults that are listed as tried or not tried, each with the names of its entries in a plan.
 const KINDS: [(&str, &[&str]); 6] = [
     ("crashes", &["crash", "kill", "shutdown"]),
     ("partitions", &["partition", "cut"]),
@@ -27,58 +30,97 @@ pub(super) fn unchecked(found: &Found) -> Vec<&'static str> {
     found.summary.vacuous.iter().copied().filter(|name| !is_built_in(name)).collect()
 }
 
-/// Returns the faults and operations of the seeds that have passed, and the kinds of faults that none of them had.
-fn tried_and_not(found: &Found) -> (Vec<String>, Vec<String>) {
-    let (summary, activity) = (&found.summary, &found.summary.activity);
-    let (mut tried, mut untried) = (Vec::new(), Vec::new());
-    for (kind, names) in KINDS {
-        let planned: u64 = names.iter().filter_map(|name| activity.faults.get(*name)).sum();
-        // Churn and a lossy network are no entries of a plan.
-        let is_in_effect = kind == "crashes" && summary.crashes > 0
-            || names.contains(&"drop") && summary.dropped > 0 && activity.faults.is_empty();
-        if planned > 0 || is_in_effect { tried.push(kind.to_string()) } else { untried.push(kind.to_string()) }
+/// What the seeds that passed have exercised, as phrases.
+#[derive(Default)]
+struct Exercised {
+    tried: Vec<String>,
+    untried: Vec<String>,
+}
+
+impl Exercised {
+    fn of(found: &Found) -> Self {
+        let activity = &found.summary.activity;
+        let mut exercised = Self::default();
+        for (kind, entries) in KINDS {
+            if has_tried(found, kind, entries) {
+                exercised.tried.push(kind.into());
+            } else {
+                exercised.untried.push(kind.into());
+            }
+        }
+        exercised.untried.extend(activity.unchecked_steps());
+
+        let invoked = activity.operations.values().map(|counts| counts.invoked).sum();
+        let succeeded = activity.operations.values().map(|counts| counts.succeeded).sum();
+        if invoked > 0 {
+            let invoked = output::plural(invoked, "operation");
+            exercised.tried.push(format!("{invoked}, of which {} succeeded", output::count(succeeded)));
+        }
+        exercised
     }
-    untried.extend(activity.unchecked_steps());
-    let (invoked, succeeded) =
-        activity.operations.values().fold((0, 0), |sum, it| (sum.0 + it.invoked, sum.1 + it.succeeded));
-    tried.extend(
-        (invoked > 0).then(|| {
-            format!("{}, of which {} succeeded", output::plural(invoked, "operation"), output::count(succeeded))
-        }),
-    );
-    (tried, untried)
+}
+
+/// Whether any run had a fault of `kind`, which has these `entries` in [`KINDS`].
+fn has_tried(found: &Found, kind: &str, entries: &[&str]) -> bool {
+    let summary = &found.summary;
+    let faults = &summary.activity.faults;
+    let planned: u64 = entries.iter().filter_map(|name| faults.get(*name)).sum();
+    // Churn and a lossy network cause faults without being entries of a plan.
+    let has_churn = kind == "crashes" && summary.crashes > 0;
+    let has_lossy_network = entries.contains(&"drop") && summary.dropped > 0 && faults.is_empty();
+    planned > 0 || has_churn || has_lossy_network
+}
+
+/// Names the checked properties and counts the assertions. Built-in properties are named only if there are no others.
+fn checked(found: &Found) -> String {
+    let own: Vec<String> = found.checked.iter().filter(|name| !is_built_in(name)).cloned().collect();
+    let mut text = labels(if own.is_empty() { &found.checked } else { &own });
+    let declared = found.summary.assertions.len();
+    if declared > 0 {
+        if !text.is_empty() {
+            text += "; ";
+        }
+        let reached = declared - found.summary.never_reached().len();
+        text += &format!("{reached} of {declared} assertions reached");
+    }
+    text
 }
 
 /// Returns the lines below the verdict.
 pub(super) fn lines(found: &Found) -> Vec<String> {
     let summary = &found.summary;
-    let own = Vec::from_iter(found.checked.iter().filter(|name| !is_built_in(name)).cloned());
-    let mut checked = labels(if own.is_empty() { &found.checked } else { &own });
-    let (declared, missed) = (summary.assertions.len(), summary.never_reached());
-    if declared > 0 {
-        checked += &format!("; {} of {declared} assertions reached", declared - missed.len());
-    }
-    let mut rows = vec![("Checked", checked.trim_start_matches("; ").to_string())];
-    // The table and its basis say this of a Compose file.
-    let (tried, mut untried) =
-        if found.table.is_none() && summary.seeds > 0 { tried_and_not(found) } else { Default::default() };
-    untried.extend(summary.hidden_races.map(String::from));
-    rows.extend([("Tried", tried.join("; ")), ("Not tried", untried.join("; "))]);
-    let abandoned =
-        (summary.abandoned > 0).then(|| format!("{} with too many events", output::plural(summary.abandoned, "run")));
-    rows.extend([
+    // For a Compose file, the table already shows what was tried.
+    let mut exercised =
+        if found.table.is_none() && summary.seeds > 0 { Exercised::of(found) } else { Exercised::default() };
+    exercised.untried.extend(summary.hidden_races.map(String::from));
+    let abandoned = match summary.abandoned {
+        0 => String::new(),
+        count => format!("{} with too many events", output::plural(count, "run")),
+    };
+    let mut rows = vec![
+        ("Checked", checked(found)),
+        ("Tried", exercised.tried.join("; ")),
+        ("Not tried", exercised.untried.join("; ")),
         ("Code reached", super::coverage::line(found)),
         ("Not checked", labels(&unchecked(found))),
-        ("Given up", abandoned.unwrap_or_default()),
-        ("Never reached", missed.join("; ")),
+        ("Given up", abandoned),
+        ("Never reached", summary.never_reached().join("; ")),
         ("Simulated Linux", Vec::from_iter(summary.activity.omitted.iter().cloned()).join("; ")),
-    ]);
+    ];
     rows.retain(|(_, text)| !text.is_empty());
-    let width = rows.iter().map(|(name, _)| name.len() + 2).max().unwrap_or(0);
-    let row = |(name, text): &(&str, String)| {
-        let heads = [format!("{name}:")].into_iter().chain(std::iter::repeat(String::new()));
-        let texts = rumormill_core::explanation::fit(text, WIDTH - width, 3);
-        Vec::from_iter(heads.zip(texts).map(|(head, text)| format!("{head:width$}{text}")))
-    };
-    rows.iter().flat_map(row).collect()
+    in_two_columns(&rows)
+}
+
+/// Lays out rows of a label and a text. A long text wraps within its column.
+fn in_two_columns(rows: &[(&str, String)]) -> Vec<String> {
+    let width = rows.iter().map(|(label, _)| label.len() + ": ".len()).max().unwrap_or(0);
+    let mut lines = Vec::new();
+    for (label, text) in rows {
+        let mut label = format!("{label}:");
+        for part in rumormill_core::explanation::fit(text, WIDTH - width, ROW_LINES_MAX) {
+            lines.push(format!("{label:width$}{part}"));
+            label.clear();
+        }
+    }
+    lines
 }

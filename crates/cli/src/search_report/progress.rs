@@ -9,8 +9,10 @@ use super::show_shrinking;
 use crate::bar::{Bar, note_above};
 use crate::output;
 
+/// The progress bar of a search, which all of its threads update.
 pub(crate) struct SearchBar {
     bar: Bar,
+    /// How many seeds the search is expected to try. It may go on beyond these.
     seeds: u64,
     time_budget: Option<Duration>,
     rows_tried: AtomicU64,
@@ -36,19 +38,22 @@ impl SearchBar {
     fn count_seed(&self) {
         let tried = self.seeds_tried.fetch_add(1, Relaxed) + 1;
         let rows = self.rows_tried.load(Relaxed);
-        // Only a seed shows that the search goes on after its table.
+        // The first seed is the first sign that the search goes on after its table.
         if tried == 1 && rows > 0 && self.seeds > 1 {
             note_above("the table is done, and random faults follow; Ctrl-C ends them and shows the result");
         }
-        let words = || match rows {
-            0 => format!("{} seeds tried, {:.1} a second", output::count(tried), self.bar.rate(tried)),
-            _ => format!("random faults: {} tried", output::plural(tried, "seed")),
-        };
         match self.time_budget {
-            Some(budget) => self.bar.set_by_time(budget, words),
-            None if tried > self.seeds => self.bar.set_words(words),
-            None => self.bar.set(tried, self.seeds, words),
+            Some(budget) => self.bar.set_by_time(budget, || self.message(tried, rows)),
+            None if tried > self.seeds => self.bar.set_words(|| self.message(tried, rows)),
+            None => self.bar.set(tried, self.seeds, || self.message(tried, rows)),
         }
+    }
+
+    fn message(&self, seeds_tried: u64, rows_tried: u64) -> String {
+        if rows_tried > 0 {
+            return format!("random faults: {} tried", output::plural(seeds_tried, "seed"));
+        }
+        format!("{} seeds tried, {:.1} a second", output::count(seeds_tried), self.bar.rate(seeds_tried))
     }
 
     pub(crate) fn clear(&self) {

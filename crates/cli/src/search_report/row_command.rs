@@ -7,38 +7,63 @@ use rumormill_run::{Row, Table};
 
 use super::{program, shell_word};
 use crate::explore::SearchArgs;
+use crate::options::long_option_name;
 
-/// The words of such a command, up to its seed and fault.
+/// The part of that command that all rows share: everything but the seed and the fault.
 #[derive(Clone)]
 pub(crate) struct RowCommand(String);
 
 impl RowCommand {
-    /// It begins with the variables that the Compose file reads, which the user may have set for one command only.
+    /// Builds the command from this process's arguments.
     pub(crate) fn new(gallery: &Gallery) -> Self {
-        let words = Vec::from_iter(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
-        let file = words.iter().find(|word| !word.starts_with('-') && Gallery::is_compose_file_name(word));
-        let variables = file.map(|file| gallery.compose_variables(file)).unwrap_or_default();
-        let assignment = |name: &String| Some(format!("{name}={} ", shell_word(&std::env::var(name).ok()?)));
-        let environment = String::from_iter(variables.iter().filter_map(assignment));
-        // `merge` and `collect` do not know what was typed.
-        let run = as_run(words.into_iter()).unwrap_or_else(|| "run FILE OPTIONS".into());
+        let words: Vec<String> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
+        let environment = variable_assignments(&words, gallery);
+        // `merge` and `collect` do not know the command line of the search.
+        let run = as_run(words).unwrap_or_else(|| "run FILE OPTIONS".into());
         Self(format!("{environment}{} {run}", program()))
     }
 
+    /// Returns the whole command for one row.
     pub(super) fn of(&self, table: &Table, row: &Row) -> String {
         format!("{} --seed {} --fault {}", self.0, table.seed, shell_word(&row.fault))
     }
 }
 
-/// Leaves out the options that concern only a search. Returns `None` if the command is not `explore`.
-fn as_run(words: impl Iterator<Item = String>) -> Option<String> {
+/// Returns `NAME=value ` for each variable that the Compose file among `words` reads. The user may have set these for
+/// one command only.
+fn variable_assignments(words: &[String], gallery: &Gallery) -> String {
+    let mut assignments = String::new();
+    if let Some(file) = words.iter().find(|word| !word.starts_with('-') && Gallery::is_compose_file_name(word)) {
+        for name in gallery.compose_variables(file) {
+            if let Ok(value) = std::env::var(&name) {
+                assignments += &format!("{name}={} ", shell_word(&value));
+            }
+        }
+    }
+    assignments
+}
+
+/// Turns the arguments of `explore` into those of `run`, quoted for a shell. Returns `None` for any other command.
+fn as_run(words: Vec<String>) -> Option<String> {
+    let mut words = without_search_options(words);
+    let command = words.iter().position(|word| word == "explore")?;
+    // A mutant's command stays `explore`, since `run` has no mutants. With one seed and one fault, it runs one row.
+    let is_mutant = words.iter().any(|word| long_option_name(word) == Some("mutant"));
+    if !is_mutant {
+        words[command] = "run".into();
+    }
+    Some(words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" "))
+}
+
+/// Removes the options that concern only a search, with their values.
+fn without_search_options(words: Vec<String>) -> Vec<String> {
     let threads = clap::Arg::new("threads").long("threads");
     let mutate = clap::Arg::new("mutate").long("mutate").action(clap::ArgAction::SetTrue);
     let search = SearchArgs::augment_args(clap::Command::new("explore")).args([threads, mutate]);
-    let mut words = words.peekable();
+    let mut words = words.into_iter().peekable();
     let mut kept: Vec<String> = Vec::new();
     while let Some(word) = words.next() {
-        let name = word.strip_prefix("--").and_then(|option| option.split('=').next());
+        let name = long_option_name(&word);
         let Some(option) = search.get_arguments().find(|option| name.is_some() && option.get_long() == name) else {
             kept.push(word);
             continue;
@@ -47,14 +72,15 @@ fn as_run(words: impl Iterator<Item = String>) -> Option<String> {
             words.next();
         }
         // A parameter without a value must not take the word that now follows it.
-        let bare = kept.last().is_some_and(|last| last.starts_with("--") && !last.contains('='));
-        if bare && words.peek().is_some_and(|next| !next.starts_with("--")) {
+        let follows_bare_option = kept.last().is_some_and(|last| last.starts_with("--") && !last.contains('='));
+        if follows_bare_option && words.peek().is_some_and(|next| !next.starts_with("--")) {
             kept.push("true".into());
         }
     }
-    // Only `explore` makes mutants. With one seed and one fault, it too runs just that row.
-    let is_mutant = kept.iter().any(|word| word.split('=').next() == Some("--mutant"));
-    *kept.iter_mut().find(|word| *word == "explore")? = if is_mutant { "explore" } else { "run" }.into();
-    let quoted = |word: &String| if word.is_empty() { "''".into() } else { shell_word(&mask(word)) };
-    Some(Vec::from_iter(kept.iter().map(quoted)).join(" "))
+    kept
+}
+
+/// Quotes a word for a shell, with its secrets masked.
+fn quoted(word: &str) -> String {
+    if word.is_empty() { "''".into() } else { shell_word(&mask(word)) }
 }

@@ -5,28 +5,30 @@ use rumormill_run::{Cell, Effect, Row, Table, legend};
 
 use crate::output;
 
-/// The width if the output is no terminal, as in the log of a CI job.
+/// The width of the table if the output is not a terminal, as in the log of a CI job.
 const WIDTH: usize = 120;
 
+/// The space between two columns.
 const GAP: &str = "  ";
 
 pub(super) fn print(table: &Table) {
     let width = console::Term::stdout().size_checked().map_or(WIDTH, |(_, width)| width.into());
-    lines(table, width).iter().for_each(|line| output::line(line));
+    output::lines(lines(table, width));
 }
 
 /// Returns why a row fails, unless one of its cells shows that.
 pub(super) fn hidden_failure(row: &Row) -> Option<&str> {
-    row.failure.as_deref().filter(|_| row.cells.iter().all(|cell| cell.effect != Effect::NeverRecovers))
+    if row.cells.iter().any(|cell| cell.effect == Effect::NeverRecovers) {
+        return None;
+    }
+    row.failure.as_deref()
 }
 
-/// Uses the most explicit layout that fits.
+/// Returns the heading, the rows with the reasons why they fail, and the legend.
 fn lines(table: &Table, width: usize) -> Vec<String> {
-    let grids = [grid(table, Cell::to_string), grid(table, |cell| cell.to_string().replace(" after", ""))];
-    let fitting = grids.into_iter().find(|grid| grid.iter().all(|line| measure_text_width(line) <= width));
-    let mut rows = fitting.unwrap_or_else(|| list(table, width)).into_iter();
-    let mut lines = Vec::from_iter(rows.next());
-    for (text, row) in rows.zip(&table.rows) {
+    let mut layout = layout(table, width).into_iter();
+    let mut lines = Vec::from_iter(layout.next());
+    for (text, row) in layout.zip(&table.rows) {
         lines.push(text);
         if let Some(why) = hidden_failure(row) {
             let line = format!("{GAP}fails: {why}");
@@ -34,8 +36,26 @@ fn lines(table: &Table, width: usize) -> Vec<String> {
         }
     }
     lines.push(String::new());
-    lines.extend(filled(legend(table), GAP, width).iter().map(|line| output::quiet(line)));
+    for line in wrap(legend(table), GAP, width) {
+        lines.push(output::quiet(&line));
+    }
     lines
+}
+
+/// Returns the heading and each row in the most explicit layout that fits: a grid, a terser grid, or a list.
+fn layout(table: &Table, width: usize) -> Vec<String> {
+    for format_cell in [Cell::to_string, terse] {
+        let grid = grid(table, format_cell);
+        if widest(grid.iter()) <= width {
+            return grid;
+        }
+    }
+    list(table, width)
+}
+
+/// Formats a cell as `recovers 12 s` instead of `recovers after 12 s`.
+fn terse(cell: &Cell) -> String {
+    cell.to_string().replace(" after", "")
 }
 
 fn painted(text: &str, effect: Effect) -> String {
@@ -49,48 +69,68 @@ fn painted(text: &str, effect: Effect) -> String {
 }
 
 /// Returns the heading and each row, with a column for each service.
-fn grid(table: &Table, words: fn(&Cell) -> String) -> Vec<String> {
-    let names = ["fault"].into_iter().chain(table.services.iter().map(String::as_str));
-    let mut rows = vec![Vec::from_iter(names.map(output::strong))];
+fn grid(table: &Table, format_cell: fn(&Cell) -> String) -> Vec<String> {
+    let mut heading = vec![output::strong("fault")];
+    heading.extend(table.services.iter().map(|service| output::strong(service)));
+    let mut rows = vec![heading];
     for row in &table.rows {
-        let cells = row.cells.iter().map(|cell| painted(&words(cell), cell.effect));
-        rows.push([row.fault.clone()].into_iter().chain(cells).collect());
+        let mut cells = vec![row.fault.clone()];
+        cells.extend(row.cells.iter().map(|cell| painted(&format_cell(cell), cell.effect)));
+        rows.push(cells);
     }
-    let width_of = |column: usize| widest(rows.iter().filter_map(|row| row.get(column)));
-    let widths = Vec::from_iter((0..=table.services.len()).map(width_of));
-    let line = |row: &Vec<String>| {
-        let cells = row.iter().zip(&widths).map(|(text, width)| pad_str(text, *width, Alignment::Left, None));
-        Vec::from_iter(cells).join(GAP).trim_end().to_string()
-    };
-    rows.iter().map(line).collect()
+
+    let mut lines = vec![String::new(); rows.len()];
+    for column in 0..=table.services.len() {
+        let width = widest(rows.iter().filter_map(|row| row.get(column)));
+        for (line, row) in lines.iter_mut().zip(&rows) {
+            if let Some(text) = row.get(column) {
+                line.push_str(&pad_str(text, width, Alignment::Left, None));
+                line.push_str(GAP);
+            }
+        }
+    }
+    lines.iter().map(|line| line.trim_end().to_string()).collect()
 }
 
-/// Returns the heading and each row, which names only the affected services, the worst first.
+/// Returns the heading and each row, which names only the affected services.
 fn list(table: &Table, width: usize) -> Vec<String> {
     let indent = widest(table.rows.iter().map(|row| &row.fault)) + GAP.len();
     let heading = format!("{:indent$}affected services, of {}", "fault", table.services.len());
+    let line_break = format!(",\n{:indent$}", "");
     let mut rows = vec![output::strong(&heading)];
     for row in &table.rows {
-        let with = |effect| table.services.iter().zip(&row.cells).filter(move |(_, cell)| cell.effect == effect);
-        let affected = [Effect::NeverRecovers, Effect::Restarts, Effect::Recovers].into_iter().flat_map(with);
-        let mut parts = Vec::from_iter(affected.map(|(name, cell)| painted(&format!("{name} {cell}"), cell.effect)));
-        match with(Effect::Unknown).count() {
-            0 if parts.is_empty() => parts.push(output::quiet("all unaffected")),
-            0 => {}
-            count => parts.push(output::quiet(&format!("{count} not judged"))),
-        }
-        let lines = filled(parts.iter().map(String::as_str), ", ", width.saturating_sub(indent + ",".len()));
-        rows.push(format!("{:indent$}{}", row.fault, lines.join(&format!(",\n{:indent$}", ""))));
+        let parts = affected_services(table, row);
+        let lines = wrap(parts.iter().map(String::as_str), ", ", width.saturating_sub(indent + ",".len()));
+        rows.push(format!("{:indent$}{}", row.fault, lines.join(&line_break)));
     }
     rows
+}
+
+/// Describes each service that a row's fault affects, the worst first, and counts those without a verdict.
+fn affected_services(table: &Table, row: &Row) -> Vec<String> {
+    let mut parts = Vec::new();
+    for effect in [Effect::NeverRecovers, Effect::Restarts, Effect::Recovers] {
+        for (service, cell) in table.services.iter().zip(&row.cells) {
+            if cell.effect == effect {
+                parts.push(painted(&format!("{service} {cell}"), effect));
+            }
+        }
+    }
+    let unknown = row.cells.iter().filter(|cell| cell.effect == Effect::Unknown).count();
+    if unknown > 0 {
+        parts.push(output::quiet(&format!("{unknown} not judged")));
+    } else if parts.is_empty() {
+        parts.push(output::quiet("all unaffected"));
+    }
+    parts
 }
 
 fn widest<'a>(texts: impl Iterator<Item = &'a String>) -> usize {
     texts.map(|text| measure_text_width(text)).max().unwrap_or(0)
 }
 
-/// Puts as many whole parts on each line as fit.
-fn filled<'a>(parts: impl IntoIterator<Item = &'a str>, between: &str, width: usize) -> Vec<String> {
+/// Joins `parts` with `between`, and starts a new line where the next part would exceed `width`.
+fn wrap<'a>(parts: impl IntoIterator<Item = &'a str>, between: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for part in parts {
         match lines.last_mut() {
