@@ -1,8 +1,8 @@
 //! `rumormill explore --exhaustive`: checks every execution of a small case.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use rumormill_run::{Exhausted, Order, Search, Workbench, available_memory_bytes};
+use rumormill_run::{Exhausted, SearchRequest, Workbench, available_memory_bytes};
 use rumormill_sim::search::{Budgets, Exhaustive, Progress, TIME_BUDGET};
 use serde_json::json;
 
@@ -48,8 +48,7 @@ impl ExhaustiveArgs {
     pub(crate) fn run(
         &self,
         workbench: &Workbench,
-        order: &Order,
-        (search, time_budget): (&Search<'_>, Option<Duration>),
+        request: &SearchRequest,
         json: JsonArgs,
         shows_steps: bool,
     ) -> CommandResult {
@@ -64,13 +63,12 @@ impl ExhaustiveArgs {
                 let rate = output::count((states as f64 / began.1.elapsed().as_secs_f64().max(0.01)) as u64);
                 format!("{budgets}: {} states, {rate} a second, depth {depth}", output::count(states))
             };
-            match time_budget.or(self.budgets.is_none().then_some(TIME_BUDGET)) {
+            match request.time_budget.or(self.budgets.is_none().then_some(TIME_BUDGET)) {
                 Some(budget) => bar.set_by_time(budget, words),
                 None => bar.set_words(words),
             }
         };
-        let result =
-            workbench.exhaust(order, (search, time_budget), |check| self.configure(check), progress, interrupt.flag());
+        let result = workbench.exhaust(request, |check| self.configure(check), progress, interrupt.flag());
         bar.clear();
         let Exhausted { mut verdict, saved, unsaved, .. } = result?;
         let text = verdict.to_string();

@@ -1,9 +1,11 @@
 //! `rumormill explore`: searches many seeds for a failure and shrinks it.
 
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
+use rumormill_experiment::{Experiment, Problems};
 use rumormill_run::cluster::Work;
-use rumormill_run::{Effort, Order, Search, Workbench};
+use rumormill_run::{Found, Order, SearchRequest, Step, Workbench};
 
 use super::args::{Choice, JsonArgs, Seeds, positive_duration, seeds, threads};
 use super::budget::Budget;
@@ -88,16 +90,30 @@ pub(crate) struct SearchArgs {
 
 impl Run for ExploreArgs {
     fn run(self, context: &Context) -> CommandResult {
-        let (workbench, order) = (context.workbench()?, chosen(&self.choice)?);
-        if !self.exhaustive.exhaustive {
-            return self.search.run(&workbench, &order, self.choice.threads, &self.mutation);
+        let workbench = context.workbench()?;
+        let order = chosen(&self.choice)?;
+        if self.exhaustive.exhaustive {
+            self.check_exhaustively(&workbench, order)
+        } else {
+            self.search.run(&workbench, &order, self.choice.threads, &self.mutation)
         }
+    }
+}
+
+impl ExploreArgs {
+    fn check_exhaustively(self, workbench: &Workbench, order: Order) -> CommandResult {
         let _heartbeat = Heartbeat::start();
-        let SearchArgs { seed, time_budget, failures, json, findings, .. } = self.search;
-        workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
-        let (seed, threads) = (seed.unwrap_or(1), threads(self.choice.threads));
-        let search = Search { seeds: seed..=seed, threads, folder: &failures, all: false };
-        self.exhaustive.run(&workbench, &order, (&search, time_budget), json, findings.steps)
+        if let Ok(experiment) = workbench.gallery.find(&order.experiment) {
+            print_notes(&experiment, &order.values);
+        }
+        let seed = self.search.seed.unwrap_or(1);
+        let request = SearchRequest {
+            threads: threads(self.choice.threads),
+            time_budget: self.search.time_budget,
+            failures: self.search.failures,
+            ..SearchRequest::new(order, seed..=seed)
+        };
+        self.exhaustive.run(workbench, &request, self.search.json, self.search.findings.steps)
     }
 }
 
@@ -106,6 +122,7 @@ impl SearchArgs {
         self.cluster.on.is_some() || self.cluster.shard.is_some()
     }
 
+    /// Searches on this machine or in shards, and prints the report.
     pub(crate) fn run(
         self,
         workbench: &Workbench,
@@ -113,73 +130,138 @@ impl SearchArgs {
         thread_count: Option<u32>,
         mutation: &MutateArgs,
     ) -> CommandResult {
-        let (budget, _heartbeat) = (Budget::starting_now(self.time_budget), Heartbeat::start());
+        let budget = Budget::starting_now(self.time_budget);
+        let _heartbeat = Heartbeat::start();
         if mutation.mutate || mutation.mutant.is_some() {
             workbench.check_mutable(order)?;
         }
-        let workbench = &mutation.mutant.as_ref().map_or_else(|| workbench.clone(), |name| workbench.with_mutant(name));
-        let workbench = &match self.snapshot_memory.or(self.no_snapshots.then_some(0)) {
-            Some(bytes) => {
-                Workbench { registry: workbench.registry.clone().with_snapshot_memory(bytes), ..workbench.clone() }
-            }
-            None => workbench.clone(),
-        };
-        let workbench = &self.corpus.as_ref().map_or_else(|| workbench.clone(), |folder| workbench.with_corpus(folder));
-        let seeds = self.seeds.or(self.seed.map(|seed| (seed, seed)));
-        let seeds_min = (seeds.is_none() && self.time_budget.is_none()).then_some(SEEDS_MIN);
-        // Shards divide their seeds before any work is known.
-        let (first, last) = seeds.unwrap_or((1, seeds_min.filter(|_| self.is_sharded()).unwrap_or(u64::MAX)));
+        let workbench = &self.with_program_options(workbench, mutation);
         let experiment = workbench.gallery.find(&order.experiment).ok();
-        experiment.iter().for_each(|it| print_notes(it, &order.values));
-        let order = &mut order.clone();
-        if self.seed.is_some() && experiment.iter().any(|it| it.is_compose_file()) {
-            order.values.entry("table".into()).or_insert(false.into());
+        if let Some(experiment) = &experiment {
+            print_notes(experiment, &order.values);
         }
+        let mut request = self.request(order, experiment.as_ref(), thread_count);
         let report =
             ReportArgs { failures: self.failures.clone(), csv: None, findings: self.findings.clone(), json: self.json };
-        let all = self.keep_going || !self.findings.accept.is_empty();
         let previous = previous_findings(&self.findings)?;
         if self.is_sharded() {
-            let work = Work::Explore { is_guided: !self.no_guidance, all, time_budget: self.time_budget };
-            let job = workbench.job(order, first..=last, work)?;
+            let SearchRequest { order, seeds, is_guided, keep_going, time_budget, .. } = request;
+            let job = workbench.job(&order, seeds, Work::Explore { is_guided, all: keep_going, time_budget })?;
             return cluster::run(job, &self.cluster, thread_count, &report, workbench);
         }
+
         let interrupt = Interrupt::listen();
-        let bar = SearchBar::new(seeds_min.unwrap_or((last - first).saturating_add(1)), self.time_budget);
-        let threads = threads(thread_count);
-        let search = Search { seeds: first..=last, threads, folder: &self.failures, all };
-        let mut effort = Effort::default();
-        // The mutants share the other half of the time.
-        let time = budget.left().map(|left| if mutation.mutate { left / 2 } else { left });
-        (effort.time_budget, effort.is_guided, effort.seeds_min) = (time, !self.no_guidance, seeds_min);
+        request.time_budget = budget.left();
+        if mutation.mutate {
+            // The mutants share the other half of the time.
+            request.time_budget = request.time_budget.map(|left| left / 2);
+        }
         let command = RowCommand::new(&workbench.gallery);
-        let row_command = command.clone();
-        let shows_tables = !self.json.json;
-        let searcher = if shows_tables {
-            &workbench.showing_tables(move |table| print_table(table, &row_command))
-        } else {
-            workbench
-        };
-        let found = searcher.search(order, &search, effort, |step| bar.show(step), interrupt.flag());
-        bar.clear();
-        let found = found?;
+        let found = self.search_with_bar(workbench, &request, &command, &interrupt)?;
         mutate::check_reached(&found)?;
-        let title = experiment.as_ref().map_or(&order.experiment, |it| &it.title);
-        let title = &found.mutant.as_ref().map_or_else(|| title.clone(), |name| format!("{title}, mutant `{name}`"));
         let reporter = Reporter {
-            title,
+            title: &title_of(order, experiment.as_ref(), &found),
             command,
             args: &report,
             previous,
             workbench,
             interrupt: &interrupt,
             budget,
-            has_shown_table: shows_tables,
+            has_shown_table: self.prints_table(),
         };
         if mutation.mutate {
-            return Mutation { workbench, order, search: &search, effort, found: &found, interrupt: &interrupt }
-                .report(&reporter);
+            return Mutation { workbench, request: &request, found: &found, interrupt: &interrupt }.report(&reporter);
         }
         reporter.report(&found)
+    }
+
+    /// Returns a workbench that loads programs as the options ask, for the search and for the replays of its report.
+    fn with_program_options(&self, workbench: &Workbench, mutation: &MutateArgs) -> Workbench {
+        let mut workbench = match &mutation.mutant {
+            Some(name) => workbench.with_mutant(name),
+            None => workbench.clone(),
+        };
+        if let Some(bytes) = self.snapshot_memory {
+            workbench.registry = workbench.registry.with_snapshot_memory(bytes);
+        } else if self.no_snapshots {
+            workbench.registry = workbench.registry.with_snapshot_memory(0);
+        }
+        workbench
+    }
+
+    /// Translates the options into a request.
+    fn request(&self, order: &Order, experiment: Option<&Experiment>, thread_count: Option<u32>) -> SearchRequest {
+        let mut order = order.clone();
+        if self.seed.is_some() && experiment.is_some_and(Experiment::is_compose_file) {
+            order.values.entry("table".into()).or_insert(false.into());
+        }
+        SearchRequest {
+            order,
+            seeds: self.seed_range(),
+            seeds_min: if self.has_limit() { None } else { Some(SEEDS_MIN) },
+            time_budget: self.time_budget,
+            threads: threads(thread_count),
+            is_guided: !self.no_guidance,
+            keep_going: self.keep_going || !self.findings.accept.is_empty(),
+            failures: self.failures.clone(),
+            corpus: self.corpus.clone(),
+        }
+    }
+
+    /// Whether the user has limited the search by its seeds or by its time.
+    fn has_limit(&self) -> bool {
+        self.seeds.is_some() || self.seed.is_some() || self.time_budget.is_some()
+    }
+
+    fn seed_range(&self) -> RangeInclusive<u64> {
+        if let Some((first, last)) = self.seeds {
+            first..=last
+        } else if let Some(seed) = self.seed {
+            seed..=seed
+        } else if self.is_sharded() && !self.has_limit() {
+            // Shards divide their seeds in advance, when the work of a seed is not yet known.
+            1..=SEEDS_MIN
+        } else {
+            1..=u64::MAX
+        }
+    }
+
+    /// Whether the table of a Compose file is printed as soon as it is complete.
+    fn prints_table(&self) -> bool {
+        !self.json.json
+    }
+
+    /// Runs the search on this machine, and shows its progress.
+    fn search_with_bar(
+        &self,
+        workbench: &Workbench,
+        request: &SearchRequest,
+        command: &RowCommand,
+        interrupt: &Interrupt,
+    ) -> Result<Found, Problems> {
+        let seed_count = (request.seeds.end() - request.seeds.start()).saturating_add(1);
+        let bar = SearchBar::new(request.seeds_min.unwrap_or(seed_count), self.time_budget);
+        let found = workbench.search(
+            request,
+            |step| match step {
+                Step::Table(table) if self.prints_table() => print_table(table, command),
+                _ => bar.show(step),
+            },
+            interrupt.flag(),
+        );
+        bar.clear();
+        found
+    }
+}
+
+/// Returns the title of the report, which names the experiment and its mutant, if any.
+fn title_of(order: &Order, experiment: Option<&Experiment>, found: &Found) -> String {
+    let title = match experiment {
+        Some(experiment) => &experiment.title,
+        None => &order.experiment,
+    };
+    match &found.mutant {
+        Some(name) => format!("{title}, mutant `{name}`"),
+        None => title.clone(),
     }
 }

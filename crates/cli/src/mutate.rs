@@ -2,7 +2,7 @@
 
 use rumormill_core::explanation::{WIDTH, fit};
 use rumormill_experiment::{Problem, did_you_mean};
-use rumormill_run::{Effort, Found, Mutant, MutantFate, Order, Search, Workbench};
+use rumormill_run::{Found, Mutant, MutantFate, SearchRequest, Workbench};
 
 use super::bar::Bar;
 use super::budget::Budget;
@@ -28,23 +28,24 @@ pub(crate) struct MutateArgs {
     pub(crate) mutant: Option<String>,
 }
 
-/// Refuses the pass of a mutant that never differed from the original, as one with a misspelled name does.
+/// Refuses the pass of a mutant whose sync or lock no run has reached, as happens when its name is misspelled.
 pub(crate) fn check_reached(found: &Found) -> Result<(), Problem> {
+    let Some(name) = &found.mutant else { return Ok(()) };
     let has_passed = found.causes.is_empty() && !found.cancelled;
-    let Some(name) = found.mutant.as_ref().filter(|name| has_passed && !found.safeguards.contains(name)) else {
+    if !has_passed || found.safeguards.contains(name) {
         return Ok(());
+    }
+    let advice = match did_you_mean(name, found.safeguards.iter().map(String::as_str)) {
+        Some(meant) => format!("did you mean {}?", shell_word(meant)),
+        None => "--mutate lists the mutants".into(),
     };
-    let advice = did_you_mean(name, found.safeguards.iter().map(String::as_str))
-        .map_or("--mutate lists the mutants".into(), |meant| format!("did you mean {}?", shell_word(meant)));
     Err(Problem::new(format!("no run has come to `{name}`")).next(advice))
 }
 
-/// The search of the original servers, which each mutant gets too.
+/// The request and the result of the search of the original servers. Each mutant gets the same request.
 pub(crate) struct Mutation<'a> {
     pub(crate) workbench: &'a Workbench,
-    pub(crate) order: &'a Order,
-    pub(crate) search: &'a Search<'a>,
-    pub(crate) effort: Effort,
+    pub(crate) request: &'a SearchRequest,
     pub(crate) found: &'a Found,
     pub(crate) interrupt: &'a Interrupt,
 }
@@ -73,7 +74,7 @@ impl Mutation<'_> {
         if is_json {
             reporter.report_with(found, &mutants)?;
         } else if !mutants.is_empty() {
-            self.advice(&mutants).iter().for_each(|line| output::line(line));
+            self.print_summary(&mutants);
             reporter.add_to_page(found, &mutants)?;
         }
         Ok(self.exit(&mutants))
@@ -88,13 +89,17 @@ impl Mutation<'_> {
         }
         let width = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
         let mut mutants = Vec::new();
-        for (done, name) in (0..).zip(names).take_while(|_| !self.interrupt.is_asked()) {
-            let (bar, words) = (Bar::new(), || format!("mutant {} of {}: {name}", done + 1, names.len()));
-            bar.set(done, names.len() as u64, words);
-            heartbeat::say(words);
-            let mut effort = self.effort;
-            effort.time_budget = budget.left().map(|left| left / (names.len() as u64 - done) as u32);
-            let mutant = self.workbench.search_mutant(name, self.order, self.search, effort, self.interrupt.flag());
+        for (done, name) in names.iter().enumerate() {
+            if self.interrupt.is_asked() {
+                break;
+            }
+            let bar = Bar::new();
+            let words = format!("mutant {} of {}: {name}", done + 1, names.len());
+            bar.set(done as u64, names.len() as u64, || words.clone());
+            heartbeat::say(|| words);
+            let time_budget = budget.left().map(|left| left / (names.len() - done) as u32);
+            let request = SearchRequest { time_budget, ..self.request.clone() };
+            let mutant = self.workbench.search_mutant(name, &request, self.interrupt.flag());
             bar.clear();
             if prints {
                 print(&mutant, width);
@@ -108,25 +113,33 @@ impl Mutation<'_> {
         mutants
     }
 
-    fn advice(&self, mutants: &[Mutant]) -> Vec<String> {
+    /// Prints how many mutants were noticed, and what to do about a missed one.
+    fn print_summary(&self, mutants: &[Mutant]) {
         let noticed = mutants.iter().filter(|mutant| matches!(mutant.fate, MutantFate::Noticed { .. })).count();
         let all = output::plural(self.found.safeguards.len() as u64, "mutant");
-        let mut lines = vec![output::strong(&format!("Noticed {noticed} of {all}"))];
-        let missed = Vec::from_iter(mutants.iter().filter(|mutant| mutant.fate == MutantFate::Missed));
-        let Some(first) = missed.first() else { return lines };
-        lines.push("A missed one is harmless, or else a bug that this test would pass.".into());
+        output::line(&output::strong(&format!("Noticed {noticed} of {all}")));
+
+        let missed: Vec<&Mutant> = mutants.iter().filter(|mutant| mutant.fate == MutantFate::Missed).collect();
+        let Some(first) = missed.first() else { return };
+        output::line("A missed one is harmless, or else a bug that this test would pass.");
         let misses_sync = missed.iter().any(|mutant| !mutant.name.starts_with("lock "));
-        let rows = self.found.table.iter().flat_map(|table| &table.rows);
-        let has_power_cuts = self.found.summary.activity.faults.contains_key(POWER_CUT)
-            || rows.into_iter().any(|row| row.fault.starts_with("power off"));
-        if misses_sync && !has_power_cuts {
-            lines.push("Only a power cut shows a missing sync, and no seed has had one.".into());
+        if misses_sync && !self.has_power_cuts() {
+            output::line("Only a power cut shows a missing sync, and no seed has had one.");
         }
-        lines.push(format!("\nSearch one alone:\n    {}", command_for(&first.name)));
-        lines
+        output::line(&format!("\nSearch one alone:\n    {}", command_for(&first.name)));
     }
 
-    /// A missed mutant may be harmless, and so fails nothing. One without a verdict leaves the measurement incomplete.
+    /// Whether a seed or a row of the table has cut the power of the original servers.
+    fn has_power_cuts(&self) -> bool {
+        if self.found.summary.activity.faults.contains_key(POWER_CUT) {
+            return true;
+        }
+        let Some(table) = &self.found.table else { return false };
+        table.rows.iter().any(|row| row.fault.starts_with("power off"))
+    }
+
+    /// Returns the exit code. A missed mutant may be harmless, and so is no failure. An undecided mutant leaves the
+    /// measurement inconclusive.
     fn exit(&self, mutants: &[Mutant]) -> Exit {
         if self.interrupt.is_asked() {
             return Exit::Interrupted;
@@ -148,7 +161,9 @@ impl Mutation<'_> {
     }
 }
 
-fn print(Mutant { name, fate, runs, .. }: &Mutant, width: usize) {
+/// Prints the line of one mutant, with its name padded to `width`.
+fn print(mutant: &Mutant, width: usize) {
+    let Mutant { name, fate, runs, .. } = mutant;
     let runs = output::plural(*runs, "run");
     let (word, details) = match fate {
         MutantFate::Noticed { finding } => ("noticed", format!("{finding}, after {runs}")),
@@ -159,7 +174,8 @@ fn print(Mutant { name, fate, runs, .. }: &Mutant, width: usize) {
     output::line(&format!("  {word:9}  {name:width$}  {details}"));
 }
 
-/// Returns the user's own command, for one mutant. It must not overwrite the reports of the original.
+/// Returns the user's command, changed to search one mutant. The report options are dropped, so that the command does
+/// not overwrite the reports of the original servers.
 fn command_for(name: &str) -> String {
     let mut words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
     let mut command = vec![program()];

@@ -2,14 +2,13 @@
 
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
-use std::time::Duration;
 
 use rumormill_experiment::{Problem, Problems};
 use rumormill_sim::search::{Exhaustive, Progress, Verdict};
 
 use super::explore::Prepared;
 use super::variants::Variants;
-use super::{Effort, Mode, Order, Resolved, Search, Workbench};
+use super::{Mode, Order, Resolved, SearchRequest, Workbench};
 
 /// The result of [`Workbench::exhaust`].
 #[derive(Clone, Debug)]
@@ -31,20 +30,18 @@ impl Workbench {
     /// When the request is invalid, its protocol cannot be checked exhaustively, or the file cannot be written.
     pub fn exhaust(
         &self,
-        order: &Order,
-        (search, time_budget): (&Search<'_>, Option<Duration>),
+        request: &SearchRequest,
         configure: impl FnOnce(Exhaustive<'_>) -> Exhaustive<'_>,
         progress: impl Fn(Progress<'_>) + Sync,
         cancel: &AtomicBool,
     ) -> Result<Exhausted, Problems> {
-        let order = Order { mode: Mode::Sim, threads: 1, ..order.clone() };
+        let order = Order { mode: Mode::Sim, threads: 1, ..request.order.clone() };
         let resolved = Resolved::of(self.gallery.find(&order.experiment)?, order.clone(), &self.registry)?;
-        let prepared = Prepared::new(self, &order, Variants::new(vec![resolved]), 0)?;
-        let check = Exhaustive::of(
-            prepared.search(search, Effort { time_budget, is_guided: false, seeds_min: None })?.watch(progress, cancel),
-        );
+        let request = SearchRequest { order, is_guided: false, ..request.clone() };
+        let prepared = Prepared::new(self, &request, Variants::new(vec![resolved]))?;
+        let check = Exhaustive::of(prepared.search()?.watch(progress, cancel));
         let verdict = configure(check).run().map_err(Problem::new)?;
-        let saved = verdict.counterexample.as_ref().map(|found| prepared.save(found, search.folder));
+        let saved = verdict.counterexample.as_ref().map(|found| prepared.save(found, &request.failures));
         let unsaved = saved.as_ref().and_then(|saved| saved.as_ref().err()).map(ToString::to_string);
         Ok(Exhausted { verdict, saved: saved.and_then(Result::ok), unsaved })
     }

@@ -4,8 +4,9 @@
 //! request: [`Workbench::resolve`] validates it and fills in the defaults, and [`Workbench::start`] runs it on its own
 //! thread and returns a [`RunHandle`]. An [`Observer`] receives its events and progress.
 //!
-//! [`Workbench::explore`] searches many seeds for a failure and shrinks it, [`Workbench::sweep`] varies a parameter,
-//! and [`Workbench::replay`] repeats a recorded simulation. [`cluster`] distributes work across hosts.
+//! [`Workbench::search`] takes a [`SearchRequest`], searches many seeds for a failure and shrinks it.
+//! [`Workbench::sweep`] varies a parameter, and [`Workbench::replay`] repeats a recorded simulation. [`cluster`]
+//! distributes work across hosts.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod branch;
@@ -56,7 +57,7 @@ pub use branch::{Branched, Change};
 pub use capture::Capture;
 pub use deprecated::*;
 pub use exhaust::Exhausted;
-pub use explore::{Effort, Failure, Found, Nondeterminism, Search, Size, Step, TRIES_MAX};
+pub use explore::{Failure, Found, Nondeterminism, SearchRequest, Size, Step, TRIES_MAX};
 #[doc(hidden)]
 pub use explore::{screen, suspect};
 pub use handle::{InjectError, MANUAL_FAULTS_MAX, RunController, RunHandle};

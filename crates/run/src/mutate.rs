@@ -8,7 +8,7 @@ use rumormill_sim::Settings;
 use rumormill_sim::search::{self, Finding, Findings, Progress};
 use serde::Serialize;
 
-use crate::{Effort, Found, Order, Search, Workbench};
+use crate::{Found, Order, SearchRequest, Workbench};
 
 /// How often the original servers get the plan that has broken a mutant. A mutant has another timing, and so may have
 /// met a bug of the original by luck. Each further seed gives that plan yet another timing.
@@ -87,22 +87,17 @@ impl Workbench {
     /// Runs a search on a mutant, until its first failure. That is neither shrunk nor saved. The last quarter of the
     /// time budget is left for trying that failure on the original.
     #[must_use]
-    pub fn search_mutant(
-        &self,
-        name: &str,
-        order: &Order,
-        search: &Search<'_>,
-        effort: Effort,
-        cancel: &AtomicBool,
-    ) -> Mutant {
+    pub fn search_mutant(&self, name: &str, request: &SearchRequest, cancel: &AtomicBool) -> Mutant {
         let began = Instant::now();
-        if effort.time_budget == Some(Duration::ZERO) {
+        if request.time_budget == Some(Duration::ZERO) {
             return Mutant { name: name.into(), fate: undecided(TIME_WAS_UP), runs: 0 };
         }
-        let for_mutant = Effort { time_budget: effort.time_budget.map(|budget| budget / 4 * 3), ..effort };
+        let time_budget = request.time_budget.map(|budget| budget / 4 * 3);
+        // The corpus belongs to the original servers.
+        let for_mutant = SearchRequest { time_budget, corpus: None, ..request.clone() };
         // The search of the original has said all that there is to say about the experiment.
         let original = Self { registry: self.registry.clone().silent(), ..self.clone() };
-        let findings = match original.with_mutant(name).search_unshrunk(order, search, for_mutant, cancel) {
+        let findings = match original.with_mutant(name).search_unshrunk(&for_mutant, cancel) {
             Ok(findings) => findings,
             Err(problems) => return Mutant { name: name.into(), fate: undecided(problems), runs: 0 },
         };
@@ -110,7 +105,8 @@ impl Workbench {
         let is_interrupted = || cancel.load(Ordering::Relaxed);
         let fate = match (findings.finding, findings.inconclusive) {
             (Some(Finding::Counterexample(failure)), _) => {
-                match original.control(&failure.settings, order, search, effort.left_since(began), cancel) {
+                let for_control = SearchRequest { time_budget: request.time_left(began), ..request.clone() };
+                match original.control(&failure.settings, &for_control, cancel) {
                     Ok(Some(fate)) => fate,
                     Ok(None) if is_interrupted() => undecided("interrupted"),
                     Ok(None) => MutantFate::Noticed { finding: failure.name() },
@@ -126,42 +122,32 @@ impl Workbench {
         Mutant { name: name.into(), fate, runs }
     }
 
-    fn search_unshrunk(
-        &self,
-        order: &Order,
-        search: &Search<'_>,
-        effort: Effort,
-        cancel: &AtomicBool,
-    ) -> Result<Findings, Problems> {
-        let began = Instant::now();
-        let prepared = self.prepare_search(order, *search.seeds.start())?;
+    fn search_unshrunk(&self, request: &SearchRequest, cancel: &AtomicBool) -> Result<Findings, Problems> {
+        let prepared = self.prepare_search(request)?;
         let part =
-            prepared.search(search, effort.left_since(began))?.watch(quiet, cancel).run_part(search.seeds.clone());
+            prepared.search()?.time_budget(prepared.time_left()).watch(quiet, cancel).run_part(request.seeds.clone());
         // A search that is cancelled does not shrink its failure.
         let is_over = AtomicBool::new(part.has_failure());
-        Ok(prepared.search(search, effort)?.watch(quiet, &is_over).merge(vec![part]))
+        Ok(prepared.search()?.watch(quiet, &is_over).merge(vec![part]))
     }
 
     /// Runs the servers as they are under the concrete plan of a mutant's failure. Returns `None` if they do not fail.
     fn control(
         &self,
         failing: &Settings,
-        order: &Order,
-        search: &Search<'_>,
-        effort: Effort,
+        request: &SearchRequest,
         cancel: &AtomicBool,
     ) -> Result<Option<MutantFate>, Problems> {
         let began = Instant::now();
-        let subject = self.prepare_search(order, *search.seeds.start())?.subject()?;
+        let subject = self.prepare_search(request)?.subject()?;
         let seeds = failing.seed..=failing.seed.saturating_add(CONTROL_SEEDS - 1);
-        let control =
-            search::Search::of(subject, seeds, |_| failing.clone()).time_budget(effort.left_since(began).time_budget);
-        let findings = control.threads(search.threads).guided(false).watch(quiet, cancel).run();
+        let control = search::Search::of(subject, seeds, |_| failing.clone()).time_budget(request.time_left(began));
+        let findings = control.threads(request.threads).guided(false).watch(quiet, cancel).run();
         if !matches!(findings.finding, Some(Finding::Counterexample(_))) {
-            let is_out_of_time = effort.left_since(began).time_budget == Some(Duration::ZERO);
+            let is_out_of_time = request.time_left(began) == Some(Duration::ZERO);
             return Ok((is_out_of_time && findings.summary.seeds < CONTROL_SEEDS).then(|| undecided(TIME_WAS_UP)));
         }
-        let found = self.explore_by(order, search, Effort::default(), &|_| {}, cancel, &mut |_| findings.clone())?;
+        let found = self.prepare_search(&SearchRequest { time_budget: None, ..request.clone() })?.conclude(findings)?;
         Ok(Some(MutantFate::BreaksOriginal { found: found.into() }))
     }
 }

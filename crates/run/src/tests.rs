@@ -9,7 +9,7 @@ use rumormill_core::{Instant, Outcome};
 use rumormill_trace::{Run, RunFile};
 use serde_json::json;
 
-use super::{Mode, Observer, Order, PeerCommand, Progress, Search, Speed, Workbench};
+use super::{Mode, Observer, Order, PeerCommand, Progress, SearchRequest, Speed, Workbench};
 use crate::Registry;
 use rumormill_experiment::Gallery;
 
@@ -32,9 +32,24 @@ fn run(order: Order) -> RunFile {
     workbench.start(workbench.resolve(order).unwrap(), Box::new(())).unwrap().wait()
 }
 
-/// Counts the calls of `event`, `clock` and `ended`.
+fn digest(order: Order) -> String {
+    run(order).digest.unwrap()
+}
+
+fn error_of(order: Order) -> String {
+    workbench().resolve(order).unwrap_err().to_string()
+}
+
+/// An observer that counts the calls of its methods.
 #[derive(Clone, Default)]
-struct Counter(Arc<Mutex<(u64, u64, u64)>>);
+struct Counter(Arc<Mutex<Calls>>);
+
+#[derive(Debug, Default)]
+struct Calls {
+    event: u64,
+    clock: u64,
+    ended: u64,
+}
 
 impl Observer for Counter {
     fn wants_events(&self) -> bool {
@@ -42,21 +57,22 @@ impl Observer for Counter {
     }
 
     fn event(&mut self, _: &Event) {
-        self.0.lock().unwrap().0 += 1;
+        self.0.lock().unwrap().event += 1;
     }
 
     fn clock(&mut self, _: Instant, _: &Progress) {
-        self.0.lock().unwrap().1 += 1;
+        self.0.lock().unwrap().clock += 1;
     }
 
     fn ended(&mut self, _: &RunFile) {
-        self.0.lock().unwrap().2 += 1;
+        self.0.lock().unwrap().ended += 1;
     }
 }
 
 #[test]
 fn completion_is_recorded_in_the_run_file_and_reported_to_the_observer() {
-    let (workbench, counter) = (workbench(), Counter::default());
+    let workbench = workbench();
+    let counter = Counter::default();
     let messages = json!("100 if peerid == 1 else 0");
     let handle = workbench
         .start(workbench.resolve(order(&[("messages", messages)])).unwrap(), Box::new(counter.clone()))
@@ -64,13 +80,12 @@ fn completion_is_recorded_in_the_run_file_and_reported_to_the_observer() {
     let file = handle.wait();
     assert_eq!((file.outcome, &file.error), (Some(Outcome::Completed), &None));
     assert_eq!((file.targets["messages"].met, file.targets["messages"].peers), (10, 10));
-    let (events, clocks, ended) = *counter.0.lock().unwrap();
-    assert!(events > 1_000 && clocks > 0 && ended == 1, "{events} {clocks} {ended}");
+    let calls = counter.0.lock().unwrap();
+    assert!(calls.event > 1_000 && calls.clock > 0 && calls.ended == 1, "{calls:?}");
 }
 
 #[test]
 fn digest_is_independent_of_threads_and_recording() {
-    let digest = |order: Order| run(order).digest.unwrap();
     let first = digest(order(&[]));
     assert_eq!(first, digest(Order { threads: 2, ..order(&[]) }));
     assert_ne!(first, digest(Order { seed: 2, ..order(&[]) }));
@@ -107,7 +122,6 @@ fn a_speed_limited_run_can_be_stopped() {
 
 #[test]
 fn invalid_requests_are_rejected_before_the_run() {
-    let error_of = |order: Order| workbench().resolve(order).unwrap_err().to_string();
     assert!(error_of(order(&[("peers", json!(0))])).starts_with("peers: 0 is not between 1 and 16777215"));
     assert!(error_of(order(&[("peers", json!(1_000_000_000))])).starts_with("peers: "));
     let too_many_peers = Order { mode: Mode::Processes, ..order(&[("peers", json!(5_000))]) };
@@ -143,12 +157,14 @@ fn an_unwritable_folder_is_reported_before_the_run() {
 
 #[test]
 fn an_injected_bug_is_found_shrunk_and_saved() {
-    let (folder, tried) = (tempfile::tempdir().unwrap(), AtomicU64::new(0));
+    let folder = tempfile::tempdir().unwrap();
+    let tried = AtomicU64::new(0);
     let values = [("anti_entropy".to_string(), json!(false))].into();
     let order = Order { values, ..Order::new("flood-faults") };
-    let step = |_| _ = tried.fetch_add(1, Ordering::Relaxed);
-    let search = Search { seeds: 1..=20, threads: 2, folder: folder.path(), all: false };
-    let found = workbench().explore(&order, &search, step, &AtomicBool::new(false)).unwrap();
+    let request = SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(order, 1..=20) };
+    let found =
+        workbench().search(&request, |_| _ = tried.fetch_add(1, Ordering::Relaxed), &AtomicBool::new(false)).unwrap();
+    assert_eq!(found.unsaved, None);
     let failure = found.failure.unwrap();
     assert_eq!((failure.outcome, failure.minimal), (Outcome::Violated, true), "{failure:?}");
     assert_eq!(failure.violation.as_ref().unwrap().property, "everyone_has_all", "{failure:?}");
@@ -163,8 +179,8 @@ fn flood_protocol_passes_under_faults_for_every_seed() {
     let folder = tempfile::tempdir().unwrap();
     let order = Order::new("flood-faults");
     let seeds = rumormill_test_kit::scaled(8, 30);
-    let search = Search { seeds: 1..=seeds, threads: 2, folder: folder.path(), all: false };
-    let found = workbench().explore(&order, &search, |_| {}, &AtomicBool::new(false)).unwrap();
+    let request = SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(order, 1..=seeds) };
+    let found = workbench().search(&request, |_| {}, &AtomicBool::new(false)).unwrap();
     assert_eq!((found.held, found.failure), (seeds, None));
     assert_eq!(folder.path().read_dir().unwrap().count(), 0);
 }

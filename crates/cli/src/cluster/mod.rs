@@ -237,7 +237,7 @@ fn run_shard(job: &Job, number: u32, threads: u32, report: &ReportArgs, workbenc
     }
     let (interrupt, bar, runs) = (Interrupt::listen(), Bar::new(), AtomicU64::new(0));
     let progress = || show(&bar, job, runs.fetch_add(1, Ordering::Relaxed) + 1, job.runs() / u64::from(job.shards()));
-    let shard = workbench.run_shard(job, number, threads, progress, interrupt.flag());
+    let shard = workbench.run_shard(job, number, None, threads, &progress, interrupt.flag());
     bar.clear();
     let Some(shard) = shard? else { return Ok(Exit::Interrupted) };
     let file = PathBuf::from(format!("{}-{number}-of-{}.{EXTENSION}", job.name(), job.shards()));
@@ -344,8 +344,8 @@ impl<'a> Coordinator<'a> {
         let Self { workbench, report, results, interrupt, bar, budget } = self;
         let is_incomplete = !results.missing().is_empty();
         let title = &results.job().name();
-        let progress = |step| search_report::show_shrinking(&bar, step);
-        let merged = workbench.merge_within(results, copy, &report.failures, budget.left(), progress, interrupt.flag());
+        let progress = |step: rumormill_run::Step<'_>| search_report::show_shrinking(&bar, step);
+        let merged = workbench.merge(results, copy, &report.failures, budget.left(), progress, interrupt.flag());
         bar.clear();
         match merged.map_err(|problems| if is_incomplete { Failure::run(problems) } else { problems.into() })? {
             Merged::Found(found) => {

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::Job;
 use rumormill_experiment::{Experiment, Values};
-use rumormill_run::{Effort, Failure, Order, Search, Size, Step, Table, Workbench, legend};
+use rumormill_run::{Failure, Order, SearchRequest, Size, Step, Table, Workbench, legend};
 
 pub(crate) const SEEDS_MAX: u64 = 10_000;
 
@@ -74,16 +74,20 @@ impl ExploreJob {
         let compose_file = workbench.gallery.find(&order.experiment).ok().filter(Experiment::is_compose_file);
         // Seeds of whole services take long, and would hold back a table that already shows a failure.
         let all = compose_file.is_none();
-        let search = Search { seeds, threads: super::threads(), folder: &dirs.experiments, all };
+        let request = SearchRequest {
+            threads: super::threads(),
+            failures: dirs.experiments.clone(),
+            keep_going: all,
+            is_guided: !all,
+            ..SearchRequest::new(order.clone(), seeds)
+        };
         // The page has a square for each seed, and follows the shrinking of the first failure.
-        let mut effort = Effort::default();
-        effort.is_guided = !all;
         let first_failure = std::sync::OnceLock::new();
-        let show = |step| match step {
+        let show = |step: Step<'_>| match step {
             Step::Shrinking { seed, .. } if *first_failure.get_or_init(|| seed) != seed => {}
             step => self.on_step(step),
         };
-        let found = workbench.search(order, &search, effort, show, job.cancel());
+        let found = workbench.search(&request, show, job.cancel());
         let found = found.map_err(|problems| problems.to_string())?;
         self.lock().table = found.table.zip(compose_file).map(|(table, experiment)| table_json(&table, &experiment));
         self.lock().basis = found.basis;
@@ -104,7 +108,7 @@ impl ExploreJob {
         found.nondeterminism.map_or(Ok(()), |found| Err(format!("seed {}: {}", found.seed, found.text)))
     }
 
-    fn on_step(&self, step: Step) {
+    fn on_step(&self, step: Step<'_>) {
         let status = &mut *self.lock();
         match step {
             Step::Tried { seed, outcome } => {

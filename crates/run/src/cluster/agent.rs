@@ -93,7 +93,7 @@ impl Workbench {
             std::thread::spawn(move || {
                 let progress = || _ = RUNS.fetch_add(1, Ordering::Relaxed);
                 let never = AtomicBool::new(false);
-                let run = |job| workbench.run_shard_from(&job, number, Some(&copy), threads, &progress, &never);
+                let run = |job| workbench.run_shard(&job, number, Some(&copy), threads, &progress, &never);
                 let _ = done.send(job.and_then(run));
             });
             let work = async {

@@ -103,7 +103,7 @@ impl Workbench {
             }
         };
         let (threads, files) = (array.cluster.cpus.unwrap_or(1), array.files());
-        let shard = self.run_shard_from(&array.job, number, Some(&files), threads, &count, &AtomicBool::new(false))?;
+        let shard = self.run_shard(&array.job, number, Some(&files), threads, &count, &AtomicBool::new(false))?;
         shard.map_or(Ok(()), |shard| shard.write(&result))
     }
 }

@@ -25,7 +25,7 @@ pub const SHARDS_MAX: u32 = 1_000;
 pub enum Work {
     /// A search over seeds. Each shard runs a contiguous range of them.
     Explore {
-        /// See [`Effort::is_guided`](crate::Effort::is_guided).
+        /// See [`SearchRequest::is_guided`](crate::SearchRequest::is_guided).
         is_guided: bool,
         /// Whether the search continues after a failure.
         all: bool,
@@ -101,7 +101,7 @@ impl Workbench {
         };
         match job.sweep(order.clone()) {
             Some(sweep) => drop(self.check_sweep(&sweep)?),
-            None => drop(self.prepare_search(order, *job.seeds.start())?),
+            None => drop(self.prepare_search(&job.search_request(order.clone()))?),
         }
         job.images = Containers::of(&experiment).map_err(problem)?.images;
         job.fingerprint = job.fingerprint_of(&experiment)?;

@@ -5,6 +5,7 @@
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use rumormill_core::Outcome;
 use rumormill_experiment::{Problem, Problems};
@@ -13,20 +14,37 @@ use serde::{Deserialize, Serialize};
 
 use super::code::Code;
 use super::{Job, Work, problem};
-use crate::{Effort, Found, RunOfSweep, Search, Step, Sweep, Workbench};
+use crate::{Found, Order, RunOfSweep, SearchRequest, Step, Sweep, Workbench};
 
 /// The extension of a shard's file.
 pub const EXTENSION: &str = "shard";
 
 const MAGIC: &[u8] = b"rumormill shard 1\n";
 
-/// A deserializable form of [`RunOfSweep`].
-type SweepRun = (usize, u64, Outcome, Vec<(String, String, f64)>);
+/// The number of missing shards that a message lists.
+const LISTED_MAX: usize = 20;
 
+/// A deserializable form of [`RunOfSweep`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct StoredRun {
+    point: usize,
+    seed: u64,
+    outcome: Outcome,
+    measures: Vec<StoredMeasure>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct StoredMeasure {
+    name: String,
+    unit: String,
+    value: f64,
+}
+
+/// What the runs of one shard have produced.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Payload {
     Explore(Box<Part>),
-    Sweep(Vec<SweepRun>),
+    Sweep(Vec<StoredRun>),
 }
 
 /// The result of one complete shard.
@@ -37,6 +55,19 @@ pub struct Shard {
     pub(super) number: u32,
     code: Code,
     pub(super) payload: Payload,
+}
+
+/// Why a file is not a usable result of a shard.
+#[derive(Debug, thiserror::Error)]
+enum ReadError {
+    #[error(transparent)]
+    Io(#[from] std::io::Error),
+    #[error("this is not a shard's result of this version; --shard I/N writes one")]
+    NotAShard,
+    #[error("the file is incomplete or damaged; run that shard again")]
+    Damaged,
+    #[error("a different build wrote it; use one executable for all shards and for the merge")]
+    OtherBuild,
 }
 
 impl Shard {
@@ -63,20 +94,31 @@ impl Shard {
     /// # Errors
     /// When the file is unreadable, corrupt, or from a different build.
     pub fn read(path: &Path) -> Result<Self, Problems> {
-        let invalid = |why: &str| problem(format!("{}: {why}", path.display()));
-        let bytes = std::fs::read(path).map_err(|error| invalid(&error.to_string()))?;
+        let build = rumormill_net::cluster::build().map_err(problem)?;
+        Self::read_of_build(path, build).map_err(|error| problem(format!("{}: {error}", path.display())))
+    }
+
+    fn read_of_build(path: &Path, build: &str) -> Result<Self, ReadError> {
+        let bytes = std::fs::read(path)?;
         if !bytes.starts_with(MAGIC) {
-            return Err(invalid("this is not a shard's result of this version; --shard I/N writes one"));
+            return Err(ReadError::NotAShard);
         }
-        let intact = bytes.split_last_chunk().filter(|(content, hash)| blake3::hash(content) == **hash);
-        let (content, _) = intact.ok_or_else(|| invalid("the file is incomplete or damaged; run that shard again"))?;
-        let mut parts = content.splitn(3, |byte| *byte == b'\n').skip(1);
-        let ours = rumormill_net::cluster::build().map_err(problem)?;
-        let header = parts.next().and_then(|header| serde_json::from_slice::<(Job, u32, Code)>(header).ok());
-        let header = header.filter(|(job, number, _)| job.build == ours && (1..=job.shards).contains(number));
-        let ((job, number, code), payload) = (header
-            .zip(parts.next().and_then(|bytes| postcard::from_bytes(bytes).ok())))
-        .ok_or_else(|| invalid("a different build wrote it; use one executable for all shards and for the merge"))?;
+        let (content, hash) = bytes.split_last_chunk().ok_or(ReadError::Damaged)?;
+        if blake3::hash(content) != *hash {
+            return Err(ReadError::Damaged);
+        }
+
+        // The hash is right, so whatever cannot be decoded was written with other types.
+        let mut sections = content.splitn(3, |byte| *byte == b'\n').skip(1);
+        let (Some(header), Some(payload)) = (sections.next(), sections.next()) else {
+            return Err(ReadError::OtherBuild);
+        };
+        let (job, number, code): (Job, u32, Code) =
+            serde_json::from_slice(header).map_err(|_| ReadError::OtherBuild)?;
+        if job.build != build || !(1..=job.shards).contains(&number) {
+            return Err(ReadError::OtherBuild);
+        }
+        let payload = postcard::from_bytes(payload).map_err(|_| ReadError::OtherBuild)?;
         Ok(Self { job, number, code, payload })
     }
 }
@@ -85,7 +127,7 @@ impl Payload {
     fn has_failure(&self) -> bool {
         match self {
             Self::Explore(part) => part.has_failure(),
-            Self::Sweep(runs) => runs.iter().any(|(_, _, outcome, _)| *outcome != Outcome::Completed),
+            Self::Sweep(runs) => runs.iter().any(|run| run.outcome != Outcome::Completed),
         }
     }
 }
@@ -95,6 +137,7 @@ impl Payload {
 pub struct Results {
     pub(super) job: Job,
     code: Code,
+    /// The result of each shard that has reported, by its number less one.
     shards: Vec<Option<Payload>>,
 }
 
@@ -137,7 +180,9 @@ impl Results {
         let mut job = shard.job;
         job.file.clone_from(&self.job.file);
         job.secrets.clone_from(&self.job.secrets);
-        if let Some((theirs, ours)) = job.python.as_mut().zip(self.job.python.as_ref()) {
+        if let Some(theirs) = &mut job.python
+            && let Some(ours) = &self.job.python
+        {
             if theirs.version() != ours.version() {
                 let message = format!("this shard ran with {}, and others with {}", theirs.version(), ours.version());
                 return Err(Problem::new(message).next("use one version for all shards").into());
@@ -167,16 +212,42 @@ impl Results {
     /// Returns the shards that have no result yet, omitting those after a failure that stops the search.
     #[must_use]
     pub fn missing(&self) -> Vec<u32> {
-        let stops = matches!(self.job.work, Work::Explore { all: false, .. });
-        let needed =
-            self.shards.iter().take_while(|shard| !(stops && shard.as_ref().is_some_and(Payload::has_failure)));
-        (1..).zip(needed).filter(|(_, shard)| shard.is_none()).map(|(number, _)| number).collect()
+        let stops_at_failure = matches!(self.job.work, Work::Explore { all: false, .. });
+        let mut missing = Vec::new();
+        for (number, shard) in (1..).zip(&self.shards) {
+            match shard {
+                None => missing.push(number),
+                Some(payload) if stops_at_failure && payload.has_failure() => break,
+                Some(_) => {}
+            }
+        }
+        missing
+    }
+
+    fn has_failure(&self) -> bool {
+        self.shards.iter().flatten().any(Payload::has_failure)
+    }
+
+    /// Fails if a shard is [missing](Results::missing).
+    fn check_complete(&self) -> Result<(), Problems> {
+        let missing = self.missing();
+        if missing.is_empty() {
+            return Ok(());
+        }
+        let numbers: Vec<String> = missing.iter().take(LISTED_MAX).map(u32::to_string).collect();
+        let mut listed = numbers.join(", ");
+        if missing.len() > LISTED_MAX {
+            listed += ", …";
+        }
+        let failed = if self.has_failure() { ", and another found a failure" } else { "" };
+        Err(problem(format!("{} of {} shards have not reported ({listed}){failed}", missing.len(), self.job.shards)))
     }
 
     /// Returns the number of completed runs. `running` gives the count for each unfinished shard. Finished shards are
     /// left out if there is a time budget, because their run count is then unknown.
     pub(super) fn progress(&self, running: impl Fn(u32) -> u64) -> u64 {
-        let (missing, shards) = (self.missing(), u128::from(self.job.shards));
+        let missing = self.missing();
+        let shards = u128::from(self.job.shards);
         let finished = u128::from(self.job.runs()) * (shards - missing.len() as u128) / shards;
         let finished = if self.job.time_budget().is_some() { 0 } else { finished as u64 };
         finished.saturating_add(missing.into_iter().map(running).sum())
@@ -185,22 +256,11 @@ impl Results {
 
 impl Workbench {
     /// Runs shard `number` (1-based), or returns `None` if cancelled. Calls `progress` after each run, from any thread.
+    /// `copy` is the folder of an unpacked bundle, whose files are then used in place of the job's original ones.
     ///
     /// # Errors
     /// When the job is from a different build, or its experiment has changed or cannot run.
     pub fn run_shard(
-        &self,
-        job: &Job,
-        number: u32,
-        threads: u32,
-        progress: impl Fn() + Sync,
-        cancel: &AtomicBool,
-    ) -> Result<Option<Shard>, Problems> {
-        self.run_shard_from(job, number, None, threads, &progress, cancel)
-    }
-
-    /// Like `run_shard`, but uses the files in the unpacked bundle `copy`.
-    pub(super) fn run_shard_from(
         &self,
         job: &Job,
         number: u32,
@@ -213,29 +273,32 @@ impl Workbench {
             return Err(problem(format!("the job has shards 1 to {}, and no shard {number}", job.shards)));
         }
         let order = self.order_of(job, copy, false)?;
-        // All copies come from one bundle.
         let code = match copy {
+            // All copies come from one bundle, so their code cannot differ.
             Some(_) => Code::default(),
             None => Code::of(&self.for_job(job).gallery.find(&order.experiment)?).map_err(problem)?,
         };
         let payload = if let Some(sweep) = job.sweep(order.clone()) {
             let stride = (number as usize - 1, job.shards as usize);
             let runs = self.sweep_strided(&sweep, stride, threads, &|_| progress(), cancel)?;
-            let owned = |(name, unit, value): (String, &str, f64)| (name, unit.into(), value);
-            let run =
-                |run: RunOfSweep| (run.point, run.seed, run.outcome, run.measures.into_iter().map(owned).collect());
-            Payload::Sweep(runs.into_iter().map(run).collect())
+            Payload::Sweep(runs.into_iter().map(StoredRun::from).collect())
         } else {
-            let (prepared, (search, effort)) =
-                (self.prepare_search(&order, *job.seeds.start())?, search(job, threads, Path::new("")));
-            let search = prepared.search(&search, effort)?.watch(|_| progress(), cancel);
-            Payload::Explore(job.seeds_of(number).map(|seeds| Box::new(search.run_part(seeds))).unwrap_or_default())
+            let prepared = self.prepare_search(&SearchRequest { threads, ..job.search_request(order) })?;
+            let search = prepared.search()?.watch(|_| progress(), cancel);
+            let part = match job.seeds_of(number) {
+                Some(seeds) => search.run_part(seeds),
+                None => Part::default(),
+            };
+            Payload::Explore(Box::new(part))
         };
-        Ok((!cancel.load(Ordering::Relaxed)).then(|| Shard { job: job.without_secrets(), number, code, payload }))
+        if cancel.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+        Ok(Some(Shard { job: job.without_secrets(), number, code, payload }))
     }
 
-    /// Merges the results of a job. A search's first failure is shrunk locally and saved in `failures`. `copy` is the
-    /// [folder](super::Array::files) that holds a copy of the job's files.
+    /// Merges the results of a job. A search's failure is shrunk and explained locally, within `time_budget`, and saved
+    /// in `failures`. `copy` is the [folder](super::Array::files) that holds a copy of the job's files.
     ///
     /// # Errors
     /// When a shard is [missing](Results::missing), unless `cancel` is set; or when the experiment has changed.
@@ -244,70 +307,68 @@ impl Workbench {
         results: Results,
         copy: Option<&Path>,
         failures: &Path,
-        progress: impl Fn(Step) + Sync,
+        time_budget: Option<Duration>,
+        progress: impl Fn(Step<'_>) + Sync,
         cancel: &AtomicBool,
     ) -> Result<Merged, Problems> {
-        self.merge_within(results, copy, failures, None, progress, cancel)
-    }
-
-    /// Like [`Workbench::merge`], with a time budget for shrinking and explaining.
-    ///
-    /// # Errors
-    /// The same.
-    pub fn merge_within(
-        &self,
-        results: Results,
-        copy: Option<&Path>,
-        failures: &Path,
-        time_budget: Option<std::time::Duration>,
-        progress: impl Fn(Step) + Sync,
-        cancel: &AtomicBool,
-    ) -> Result<Merged, Problems> {
-        let missing = results.missing();
-        let Results { job, shards, .. } = results;
-        if !missing.is_empty() && !cancel.load(Ordering::Relaxed) {
-            let listed: Vec<String> = missing.iter().take(20).map(u32::to_string).collect();
-            let (count, more) = (missing.len(), if missing.len() > 20 { ", …" } else { "" });
-            let failed =
-                if shards.iter().flatten().any(Payload::has_failure) { ", and another found a failure" } else { "" };
-            let message =
-                format!("{count} of {} shards have not reported ({}{more}){failed}", job.shards, listed.join(", "));
-            return Err(problem(message));
+        if !cancel.load(Ordering::Relaxed) {
+            results.check_complete()?;
         }
-        if matches!(job.work, Work::Explore { .. }) && shards.iter().flatten().any(Payload::has_failure) {
+        if matches!(results.job.work, Work::Explore { .. }) && results.has_failure() {
             // The failing seed is rerun locally, which requires the job's Python version.
-            job.select_python(None)?;
+            results.job.select_python(None)?;
         }
-        let (mut parts, mut runs) = (Vec::new(), Vec::new());
+        let Results { job, shards, .. } = results;
+        let mut parts = Vec::new();
+        let mut runs = Vec::new();
         for payload in shards.into_iter().flatten() {
             match payload {
                 Payload::Explore(part) => parts.push(*part),
-                Payload::Sweep(some) => runs.extend(some.into_iter().map(sweep_run)),
+                Payload::Sweep(stored) => runs.extend(stored.into_iter().map(RunOfSweep::from)),
             }
         }
         if let Some(sweep) = job.sweep(job.order(job.experiment.clone())) {
             runs.sort_by_key(|run| (run.point, run.seed));
             return Ok(Merged::Swept(Box::new(sweep), runs));
         }
-        let (order, (search, effort)) = (self.order_of(&job, copy, true)?, search(&job, 1, failures));
-        let effort = Effort { time_budget, ..effort };
-        let found = self.for_job(&job).explore_by(&order, &search, effort, &progress, cancel, &mut |search| {
-            search.merge(std::mem::take(&mut parts))
-        });
-        Ok(Merged::Found(Box::new(found?)))
+        let order = self.order_of(&job, copy, true)?;
+        let request = SearchRequest { failures: failures.into(), time_budget, ..job.search_request(order) };
+        let prepared = self.for_job(&job).prepare_search(&request)?;
+        let findings = prepared.watched_search(&progress, cancel)?.merge(parts);
+        Ok(Merged::Found(Box::new(prepared.conclude(findings)?)))
     }
 }
 
-fn search<'a>(job: &Job, threads: u32, folder: &'a Path) -> (Search<'a>, Effort) {
-    let (all, effort) = match job.work {
-        Work::Explore { is_guided, all, time_budget } => (all, Effort { time_budget, is_guided, seeds_min: None }),
-        Work::Sweep { .. } => (true, Effort::default()),
-    };
-    (Search { seeds: job.seeds.clone(), threads, folder, all }, effort)
+impl Job {
+    /// Returns the request for this job's whole search, of which each shard runs some seeds.
+    pub(super) fn search_request(&self, order: Order) -> SearchRequest {
+        let request = SearchRequest::new(order, self.seeds.clone());
+        match self.work {
+            Work::Explore { is_guided, all, time_budget } => {
+                SearchRequest { is_guided, keep_going: all, time_budget, ..request }
+            }
+            Work::Sweep { .. } => request,
+        }
+    }
 }
 
-fn sweep_run((point, seed, outcome, measures): SweepRun) -> RunOfSweep {
-    let unit = |unit: &str| crate::sweep::UNITS.into_iter().find(|known| *known == unit).unwrap_or_default();
-    let measures = measures.into_iter().map(|(name, name_of_unit, value)| (name, unit(&name_of_unit), value)).collect();
-    RunOfSweep { point, seed, outcome, measures }
+impl From<RunOfSweep> for StoredRun {
+    fn from(run: RunOfSweep) -> Self {
+        let mut measures = Vec::new();
+        for (name, unit, value) in run.measures {
+            measures.push(StoredMeasure { name, unit: unit.into(), value });
+        }
+        Self { point: run.point, seed: run.seed, outcome: run.outcome, measures }
+    }
+}
+
+impl From<StoredRun> for RunOfSweep {
+    fn from(run: StoredRun) -> Self {
+        let mut measures = Vec::new();
+        for StoredMeasure { name, unit, value } in run.measures {
+            let unit = crate::sweep::UNITS.into_iter().find(|known| *known == unit).unwrap_or_default();
+            measures.push((name, unit, value));
+        }
+        Self { point: run.point, seed: run.seed, outcome: run.outcome, measures }
+    }
 }

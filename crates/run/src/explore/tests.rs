@@ -6,7 +6,7 @@ use std::time::Duration;
 use rumormill_core::property::{Peer, Property};
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
 use rumormill_experiment::Gallery;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::*;
 use crate::{PeerCommand, Registry};
@@ -40,7 +40,9 @@ impl Protocol for Greeter {
         match cx.config.as_str() {
             "codec" => cx.send_all(cx.neighbors.iter().copied(), &Greeting::Tagged(Tagged::Hello)),
             "hash" => {
-                (0..20).collect::<HashSet<_>>().into_iter().for_each(|number| cx.send(cx.me, Greeting::Plain(number)))
+                for number in (0..20).collect::<HashSet<_>>() {
+                    cx.send(cx.me, Greeting::Plain(number));
+                }
             }
             _ => cx.send_all(cx.neighbors.iter().copied(), &Greeting::Plain(0)),
         }
@@ -95,9 +97,11 @@ fn explore(bug: &str, check: &str) -> Found {
     let peer = PeerCommand { binary: "/nonexistent".into(), args: Vec::new() };
     let registry = Registry::new().opaque_protocol::<Greeter>("greeter");
     let workbench = Workbench { gallery: Gallery::new(), registry, peer };
-    let search = Search { seeds: 5..=7, threads: 2, folder: folder.path(), all: false };
+    let order = Order::new(file.to_str().unwrap());
+    let request = SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(order, 5..=7) };
     let cancel = AtomicBool::new(false);
-    let found = workbench.explore(&Order::new(file.to_str().unwrap()), &search, |_| {}, &cancel).unwrap();
+    let found = workbench.search(&request, |_| {}, &cancel).unwrap();
+    assert_eq!(found.unsaved, None);
     if let Some(failure) = &found.failure {
         let order = Order { seed: failure.seed, ..Order::new(failure.file.to_str().unwrap()) };
         let again = workbench.wait_for(workbench.resolve(order).unwrap(), &cancel).unwrap();

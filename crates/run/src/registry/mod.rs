@@ -38,8 +38,6 @@ use crate::rewind::{Rewind, Rewinder, rerunning};
 pub use checks::{Checked, PropertyLine};
 pub(crate) use program::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};
 
-type ShowTable = dyn Fn(&crate::Table) + Send + Sync;
-
 /// The available protocols, by name.
 #[derive(Clone, Default)]
 pub struct Registry {
@@ -55,10 +53,6 @@ pub struct Registry {
     snapshot_memory: Option<u64>,
     /// The sync or the lock that all servers lack.
     mutant: Option<String>,
-    /// The folder in which searches keep their corpus.
-    pub(crate) corpus: Option<std::path::PathBuf>,
-    /// Is shown the table of a search as soon as that is done.
-    pub(crate) show_table: Option<Arc<ShowTable>>,
     /// The cluster on which real processes run, if not on this machine.
     pub(crate) cluster: Option<Arc<crate::cluster::Cluster>>,
 }

@@ -12,7 +12,7 @@ use crate::explore::{Prepared, is_exception};
 use crate::found_by::FoundBy;
 use crate::order::complete_plan;
 use crate::registry::{INHERITED, MUTANT};
-use crate::{Effort, Order, Resolved, Search, Workbench};
+use crate::{Order, Resolved, SearchRequest, Workbench};
 
 pub(super) fn exists(found_by: &FoundBy, gallery: &Gallery) -> bool {
     let name = &found_by.experiment;
@@ -35,7 +35,9 @@ impl Workbench {
         let today = workbench.gallery.find(&found_by.experiment);
         let unset = unset_variables(found_by, then.as_ref(), today.as_ref().ok());
         let prepared = today.map_err(Problems::from).and_then(|today| {
-            let prepared = workbench.prepare_search(&order_of(task, found_by, &found_by.values, &today), 1)?;
+            let request = SearchRequest::new(order_of(task, found_by, &found_by.values, &today), 1..=1);
+            let request = SearchRequest { threads: task.order.threads, keep_going: true, ..request };
+            let prepared = workbench.prepare_search(&request)?;
             Ok((today, prepared))
         });
         let (today, mut prepared) = match (prepared, &unset) {
@@ -55,8 +57,7 @@ impl Workbench {
         let settings = saved.as_ref().map(Resolved::settings);
         saved.into_iter().for_each(|saved| prepared.variants.add(saved));
 
-        let search = Search { seeds: 1..=1, threads: task.order.threads, folder: Path::new(""), all: true };
-        let search = prepared.search(&search, Effort::default())?;
+        let search = prepared.search()?;
         let verification = search.verify(task.case.as_ref(), settings.as_ref(), task.goal);
         let mut verification = verification.map_err(|why| Problem::new(why).in_file(&task.order.experiment))?;
         verification.search_passed &= lost.is_none();

@@ -1,0 +1,213 @@
+//! Validates a search request, and builds the simulator's search from it.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use rumormill_experiment::{Experiment, Problem, Problems, ProgramKind};
+use rumormill_sim::Settings;
+use rumormill_sim::search::{Case, Counterexample, Opening, Search, Subject};
+
+use super::SearchRequest;
+use super::progress::Unshrunk;
+use crate::found_by::FoundBy;
+use crate::order::{check_mode, complete_plan};
+use crate::saved::{Run, ending_of, save};
+use crate::variants::Variants;
+use crate::{Mode, Order, Resolved, Runnable, Services, Workbench};
+
+/// The name of the table's row that has no fault.
+pub(super) const NO_FAULT: &str = "none";
+
+/// A validated search request, with its protocol loaded and its variants resolved.
+pub(crate) struct Prepared {
+    pub(super) request: SearchRequest,
+    /// The moment from which the time budget counts.
+    began: Instant,
+    found_by: FoundBy,
+    pub(crate) variants: Variants,
+    pub(crate) protocol: Arc<dyn Runnable>,
+    /// The names of the properties to check.
+    pub(super) checked: Vec<String>,
+    /// For a Compose file: the rows of its table, which are runs with one fault each that precede the seeds.
+    pub(crate) opening: Opening,
+    /// See [`Found::basis`](crate::Found::basis).
+    pub(super) basis: Vec<String>,
+    /// The callback for messages to the user during the search.
+    note: Option<fn(&str)>,
+    /// The first failing run of each cause so far, by the key of that cause.
+    pub(super) unshrunk: Mutex<BTreeMap<String, Unshrunk>>,
+}
+
+impl Workbench {
+    /// Validates a request. Every search starts here, whether it runs whole, as a shard or as a verification.
+    pub(crate) fn prepare_search(&self, request: &SearchRequest) -> Result<Prepared, Problems> {
+        let began = Instant::now();
+        let variants = self.variants(&request.order)?;
+        Ok(Prepared { began, ..Prepared::new(self, request, variants)? })
+    }
+
+    /// Resolves the run for each valid combination of the experiment's `explore` values. Fails if none is valid.
+    fn variants(&self, order: &Order) -> Result<Variants, Problems> {
+        if order.mode != Mode::Sim {
+            return Err(Problem::field("as", "only simulations can be explored").into());
+        }
+        let experiment = self.gallery.find(&order.experiment)?;
+        check_mode(&experiment, order)?;
+        let protocol = self.registry.protocol_of(&experiment)?;
+        let check = checks_of_search(&experiment, order);
+
+        let mut valid = Vec::new();
+        let mut first_error = None;
+        for values in experiment.variants(&order.values) {
+            let order = Order { values, threads: 1, check: check.clone(), ..order.clone() };
+            match Resolved::with_protocol(experiment.clone(), None, order, &self.registry, &*protocol) {
+                Ok(resolved) => valid.push(resolved),
+                Err(problems) => first_error = first_error.or(Some(problems)),
+            }
+        }
+        match first_error {
+            Some(problems) if valid.is_empty() => Err(problems),
+            _ => Ok(Variants::new(valid)),
+        }
+    }
+}
+
+/// Whether a list of checks only names exceptions, which are taken away from the experiment's own list.
+pub(crate) fn is_exception(check: &[String]) -> bool {
+    check.first().is_some_and(|name| name.starts_with(crate::checks::EXCEPT))
+}
+
+/// Returns the checks of a search: the user's list, or else the experiment's `explore_check` with the user's exceptions.
+fn checks_of_search(experiment: &Experiment, order: &Order) -> Option<Vec<String>> {
+    if let Some(chosen) = &order.check
+        && !is_exception(chosen)
+    {
+        return Some(chosen.clone());
+    }
+    let Some(mut check) = experiment.explore_check() else { return order.check.clone() };
+    if let Some(exceptions) = &order.check {
+        check.extend_from_slice(exceptions);
+    }
+    Some(check)
+}
+
+impl Prepared {
+    /// Prepares a search of these variants of the request's experiment.
+    pub(crate) fn new(workbench: &Workbench, request: &SearchRequest, variants: Variants) -> Result<Self, Problems> {
+        let began = Instant::now();
+        let found_by = FoundBy::new(&request.order, &workbench.gallery);
+        let first_seed = *request.seeds.start();
+        let first = variants.of_seed(first_seed);
+        let protocol = workbench.protocol_of(&first.experiment)?;
+        let checked = first.checks(&protocol.properties())?;
+        let services = if first.experiment.is_compose_file() {
+            protocol.services(&first.setup.parameters)
+        } else {
+            Services::default()
+        };
+
+        let mut opening = Opening { rows: Vec::new(), shares_time: services.has_harness };
+        for (round, fault) in services.rows {
+            let mut order = Order { seed: first_seed, ..first.order.clone() };
+            order.values.insert("fault".into(), fault.clone().into());
+            let row = Resolved::with_protocol(first.experiment.clone(), None, order, &workbench.registry, &*protocol)?;
+            opening.rows.push((round, fault, row.settings()));
+            variants.add(row);
+        }
+        Ok(Self {
+            request: request.clone(),
+            began,
+            found_by,
+            variants,
+            protocol,
+            checked,
+            opening,
+            basis: services.basis,
+            note: workbench.registry.note,
+            unshrunk: Mutex::default(),
+        })
+    }
+
+    /// Builds the simulator's search, with the whole of the request's time budget.
+    pub(crate) fn search(&self) -> Result<Search<'_>, Problem> {
+        let request = &self.request;
+        let mut search =
+            Search::of(self.subject()?, request.seeds.clone(), |seed| self.variants.of_seed(seed).settings())
+                .with_period(self.variants.count())
+                .opening_with(self.opening.clone())
+                .threads(request.threads)
+                .all_seeds(request.keep_going)
+                .guided(request.is_guided)
+                .time_budget(request.time_budget)
+                .within_usual_work(request.seeds_min)
+                .smaller(|settings| self.shrinking_candidates(settings));
+        for gap in self.experiment().allowed_gaps() {
+            search = search.allow(gap);
+        }
+        if let Some(folder) = &request.corpus {
+            search = search.corpus(folder);
+        }
+        Ok(search)
+    }
+
+    /// Returns settings that each simplify one parameter of these.
+    fn shrinking_candidates(&self, settings: &Settings) -> Vec<Settings> {
+        let mut candidates = self.variants.smaller(settings);
+        for candidate in &mut candidates {
+            complete_plan(&mut candidate.plan, self.experiment(), &*self.protocol);
+        }
+        candidates
+    }
+
+    /// Returns the protocol with its checked properties, in the form that the simulator searches.
+    pub(crate) fn subject(&self) -> Result<Subject, Problem> {
+        self.protocol.subject(&self.checked).ok_or_else(|| Problem::new("this protocol cannot be explored"))
+    }
+
+    /// Returns what the preparation and the search so far have left of the time budget.
+    pub(crate) fn time_left(&self) -> Option<Duration> {
+        self.request.time_left(self.began)
+    }
+
+    /// Saves a counterexample. Returns its experiment file, and a line of code that replays it as a test.
+    pub(crate) fn save(&self, found: &Counterexample, folder: &Path) -> Result<(PathBuf, String), Problem> {
+        let ends = ending_of(&found.report);
+        let run = Run { json: &found.json, ends: &ends, explanation: &found.explanation, is_unshrunk: false };
+        let file = self.save_run(&run, folder)?;
+        let test = match self.protocol.test_line(&file.with_extension("")) {
+            Some(line) => line,
+            None => self.subject()?.test_line(&file.with_extension("json")),
+        };
+        Ok((file, test))
+    }
+
+    /// Saves a run as an experiment file, and returns the path of that file.
+    pub(super) fn save_run(&self, run: &Run<'_>, folder: &Path) -> Result<PathBuf, Problem> {
+        let settings = Case::parse(run.json).map_err(Problem::new)?.settings();
+        save(&self.variants.of_settings(&settings), self.protocol.program(), run, Some(&self.found_by), folder)
+    }
+
+    /// Returns the fault of the table's row that has these settings, or `None` for the settings of a seed.
+    pub(super) fn row_of(&self, settings: &Settings) -> Option<String> {
+        let (_, fault, _) = self.opening.rows.iter().find(|(.., row)| row.parameters == settings.parameters)?;
+        Some(fault.clone())
+    }
+
+    pub(super) fn experiment(&self) -> &Experiment {
+        &self.variants.of_seed(0).experiment
+    }
+
+    /// Returns the kind of the external program, or `None` for a protocol that is linked in.
+    pub(super) fn program_kind(&self) -> Option<ProgramKind> {
+        self.protocol.program().map(|program| program.kind)
+    }
+
+    /// Shows the user a message, if the registry has a callback for that.
+    pub(super) fn note(&self, text: &str) {
+        if let Some(note) = self.note {
+            note(text);
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Follows a running search: reports its steps, and saves the failures of whole programs before they are shrunk.
+
+use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Once, PoisonError};
+
+use rumormill_core::Outcome;
+use rumormill_core::facts::quotation::without_output;
+use rumormill_experiment::{Problem, ProgramKind};
+use rumormill_sim::search::{Cause, Progress, Search, Table};
+use rumormill_sim::{Report, Settings};
+
+use super::prepared::NO_FAULT;
+use super::{Prepared, Size};
+use crate::saved::{self, Run, ending_of};
+
+/// A progress report of a search.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[non_exhaustive]
+pub enum Step<'a> {
+    /// A seed was tried. Seeds are reported in no particular order.
+    Tried {
+        /// The seed.
+        seed: u64,
+        /// The outcome of its run.
+        outcome: Outcome,
+    },
+    /// A failing seed is being shrunk, in at most [`TRIES_MAX`](super::TRIES_MAX) runs.
+    Shrinking {
+        /// The seed.
+        seed: u64,
+        /// The number of runs tried.
+        tries: u32,
+        /// The size of the failing run before shrinking.
+        was: Size,
+        /// The size of the smallest run found that fails in the same way.
+        now: Size,
+    },
+    /// A row of the [`Table`] was run.
+    Tabled {
+        /// The number of all rows.
+        rows: usize,
+    },
+    /// The [`Table`] is complete, and the seeds follow.
+    Table(&'a Table),
+}
+
+/// The first failing run of a cause, as it was found.
+pub(super) struct Unshrunk {
+    pub(super) size: Size,
+    /// The file that holds the run until its shrunk form is saved. Only runs of whole programs get one.
+    file: Option<PathBuf>,
+}
+
+impl Unshrunk {
+    pub(super) fn remove_file(&self) {
+        if let Some(file) = &self.file {
+            saved::remove(file);
+        }
+    }
+}
+
+impl Prepared {
+    /// Builds the simulator's search for the time that is left, and has it report its steps to `progress`.
+    pub(crate) fn watched_search<'a>(
+        &'a self,
+        progress: &'a (dyn Fn(Step<'_>) + Sync),
+        cancel: &'a AtomicBool,
+    ) -> Result<Search<'a>, Problem> {
+        let time_left = self.time_left();
+        let watcher = Watcher { prepared: self, progress, first_failing_row: Once::new() };
+        Ok(self.search()?.time_budget(time_left).watch(move |event| watcher.handle(event), cancel))
+    }
+
+    /// Removes and returns the record of the first failing run of a cause.
+    pub(super) fn take_unshrunk(&self, cause: &Cause) -> Option<Unshrunk> {
+        self.unshrunk.lock().unwrap_or_else(PoisonError::into_inner).remove(&cause.key())
+    }
+
+    /// Records a failing run, if it is the first of its cause, and returns the size of that first run. `shrinking`
+    /// tells the user when the run will be shrunk.
+    fn record_unshrunk(&self, settings: &Settings, report: &Report, shrinking: &str) -> Size {
+        let mut by_cause = self.unshrunk.lock().unwrap_or_else(PoisonError::into_inner);
+        let first = by_cause.entry(Cause::of(report, 0).key()).or_insert_with(|| Unshrunk {
+            size: Size::of(settings, report),
+            file: self.save_unshrunk(settings, report, shrinking),
+        });
+        first.size
+    }
+
+    /// Saves and announces a failure of whole programs before it is shrunk, since shrinking can take minutes.
+    fn save_unshrunk(&self, settings: &Settings, report: &Report, shrinking: &str) -> Option<PathBuf> {
+        if !self.runs_whole_programs() {
+            return None;
+        }
+        let json = self.subject().ok()?.case_of(settings, report);
+        let ends = ending_of(report);
+        let run = Run { json: &json, ends: &ends, explanation: &[], is_unshrunk: true };
+        let file = self.save_run(&run, &self.request.failures);
+
+        let name = match self.row_of(settings) {
+            Some(fault) => format!("`{fault}`"),
+            None => format!("seed {}", settings.seed),
+        };
+        // The rest of a crash report follows with the shrunk failure.
+        let ends = without_output(&ends);
+        let first_line = ends.lines().next().unwrap_or_default();
+        let place = match &file {
+            Ok(file) => format!("until then it is saved as {}", file.display()),
+            Err(problem) => format!("it is not saved: {problem}"),
+        };
+        self.note(&format!("{name} {first_line}\n{shrinking}; {place}"));
+        file.ok()
+    }
+
+    fn runs_whole_programs(&self) -> bool {
+        match self.program_kind() {
+            Some(ProgramKind::Servers | ProgramKind::Maelstrom) => true,
+            Some(ProgramKind::Python) => self.protocol.may_have_machines(),
+            _ => false,
+        }
+    }
+}
+
+/// Translates the simulator's progress into steps and notes.
+struct Watcher<'a> {
+    prepared: &'a Prepared,
+    progress: &'a (dyn Fn(Step<'_>) + Sync),
+    /// Limits the notes on failing rows to one.
+    first_failing_row: Once,
+}
+
+impl Watcher<'_> {
+    fn handle(&self, event: Progress<'_>) {
+        match event {
+            Progress::Tried { seed, outcome } => (self.progress)(Step::Tried { seed, outcome }),
+            Progress::Tabled { rows, failed } => {
+                if let Some(fault) = failed
+                    && fault != NO_FAULT
+                {
+                    let text = format!("`{fault}` fails; completing the table");
+                    self.first_failing_row.call_once(|| self.prepared.note(&text));
+                }
+                (self.progress)(Step::Tabled { rows });
+            }
+            Progress::Table(table) => (self.progress)(Step::Table(table)),
+            Progress::Found { settings, report } => {
+                self.prepared.record_unshrunk(settings, report, "it will be shrunk at the end");
+            }
+            Progress::Shrinking { tries, settings, report } => {
+                let was = self.prepared.record_unshrunk(settings, report, "shrinking it");
+                let now = Size::of(settings, report);
+                (self.progress)(Step::Shrinking { seed: settings.seed, tries, was, now });
+            }
+            _ => {}
+        }
+    }
+}
