@@ -53,7 +53,7 @@ pub(crate) mod sizes;
 pub(crate) mod subject;
 mod table;
 
-pub use budgets::Budgets;
+pub use budgets::{Budgets, ParseBudgetsError};
 #[doc(hidden)]
 pub use case::{Case, shell_word};
 #[doc(hidden)]
@@ -108,9 +108,12 @@ pub struct Search<'a> {
     pub(crate) seeds_min: Option<u64>,
     pub(crate) is_guided: bool,
     pub(crate) tries_all_seeds: bool,
+    /// The kinds of missing evidence that do not make the search inconclusive.
     pub(crate) allowed: Vec<Gap>,
+    /// See [`Search::save_to`].
     pub(crate) folder: Option<PathBuf>,
     pub(crate) corpus: Option<PathBuf>,
+    /// The rows of the [`Table`]: runs with one fault each, which precede the seeds.
     pub(crate) opening: Opening,
 }
 
@@ -125,7 +128,7 @@ pub enum Progress<'a> {
         /// How its run ended.
         outcome: Outcome,
     },
-    /// A search that goes on after failures has its first of a new cause.
+    /// A search that continues after failures has found the first failure of a new cause.
     Found {
         /// The failing run.
         settings: &'a Settings,
@@ -152,9 +155,9 @@ pub enum Progress<'a> {
     },
     /// A row of the [`Table`] was run.
     Tabled {
-        /// The number of all rows.
+        /// The number of rows in the whole table.
         rows: usize,
-        /// Its fault, if it has failed.
+        /// The row's fault, if its run has failed.
         failed: Option<&'a str>,
     },
     /// The [`Table`] is done, and the seeds follow.
@@ -178,10 +181,10 @@ pub struct Findings {
     pub inconclusive: Option<Inconclusive>,
     /// Whether the search was cancelled.
     pub is_cancelled: bool,
-    /// What each fault does to each service, if the search has begun with that.
+    /// What each fault does to each service, if the search has begun with a table.
     #[serde(default)]
     pub table: Option<Table>,
-    /// How its coverage has grown. A search in several parts lacks that.
+    /// How the coverage has grown. Empty for a search in several parts.
     #[serde(default)]
     pub growth: Growth,
 }
@@ -219,7 +222,8 @@ impl<'a> Search<'a> {
         Self::of(Subject::new::<P>(P::properties()).with_snapshots::<P>(), seeds, settings)
     }
 
-    /// Like [`Search::new`], but the caller selects the properties, and the protocol need not be `Clone`.
+    /// Creates a search that checks the subject's properties. Its protocol need not be `Clone`. `settings` is as for
+    /// [`Search::new`].
     pub fn of(subject: Subject, seeds: RangeInclusive<u64>, settings: impl Fn(u64) -> Settings + Sync + 'a) -> Self {
         Self::with_threads(subject, seeds, settings, available_threads())
     }
@@ -257,8 +261,8 @@ impl<'a> Search<'a> {
         Self { is_guided, ..self }
     }
 
-    /// Ends the search after this much wall time, even if seeds are left. Its failures share the rest of
-    /// that time for shrinking and explaining, and two seconds or 4 % more.
+    /// Ends the search after this much wall time, even if seeds are left. Shrinking and explaining its failures may
+    /// take what is left of that time, plus two seconds or 4 % of the budget, whichever is more.
     #[must_use]
     pub fn time_budget(self, budget: Option<Duration>) -> Self {
         Self { time_budget: budget, ..self }
@@ -319,8 +323,8 @@ impl<'a> Search<'a> {
         Self { progress: Box::new(progress), is_cancelled: Box::new(|| cancel.load(Ordering::Relaxed)), ..self }
     }
 
-    /// Declares that a seed's settings depend only on its remainder by `period`. They can then be sent to a child
-    /// process.
+    /// Declares that a seed's settings depend only on its remainder by `period`. The settings of all seeds can then be
+    /// sent to a child process.
     #[doc(hidden)]
     #[must_use]
     pub fn with_period(self, period: u64) -> Self {
@@ -334,6 +338,7 @@ impl<'a> Search<'a> {
         Self { opening, ..self }
     }
 
+    /// Returns a seed's settings, with the allowed gaps and the time that the protocol gets to converge.
     pub(crate) fn settings_of(&self, seed: u64) -> Settings {
         let mut settings = Settings { seed, ..(self.settings)(seed) };
         settings.plan.allow(&self.allowed);
@@ -344,7 +349,8 @@ impl<'a> Search<'a> {
         settings
     }
 
-    /// Returns the settings from which a run has come. A row of the table keeps its fault, and gets no random ones.
+    /// Returns the settings with which a run's seed began. A row of the table has no random faults, so its own settings
+    /// are returned.
     pub(crate) fn origin_of(&self, settings: &Settings) -> Settings {
         let is_row = self.opening.rows.iter().any(|(.., row)| row.parameters == settings.parameters);
         if is_row { settings.clone() } else { self.settings_of(settings.seed) }

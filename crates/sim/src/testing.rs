@@ -62,18 +62,17 @@ pub fn replay<P: Simulate>(file: impl AsRef<Path>) -> Result<Report, Failure> {
     replay_with(file.as_ref(), P::properties(), Subject::new)
 }
 
-/// Like [`replay`], for a subject that is built from those of the `properties` that the search checked.
+/// Replays a counterexample as [`replay`] does. `subject` receives those of the `properties` that its search checked.
 #[doc(hidden)]
 pub fn replay_with<P: Simulate>(
     file: &Path,
     properties: Vec<Property<P>>,
     subject: impl FnOnce(Vec<Property<P>>) -> Subject,
 ) -> Result<Report, Failure> {
-    let failure = |reason| Failure::Replay { file: file.into(), reason };
-    let case = Case::read(file).map_err(failure)?;
-    let subject = case.subject(properties, subject).map_err(failure)?;
+    let case = Case::read(file).map_err(|error| Failure::of_replay(file, error))?;
+    let subject = case.subject(properties, subject).map_err(|error| Failure::of_replay(file, error))?;
     subject.serve_if_requested();
-    case.replay(subject).map_err(failure)
+    case.replay(subject).map_err(|error| Failure::of_replay(file, error))
 }
 
 /// Why a test did not pass. `Debug` prints the same text as `Display`, so a test can use `?` or `unwrap`.
@@ -108,6 +107,12 @@ pub enum Failure {
         /// What went wrong.
         reason: String,
     },
+}
+
+impl Failure {
+    fn of_replay(file: &Path, reason: impl fmt::Display) -> Self {
+        Self::Replay { file: file.into(), reason: reason.to_string() }
+    }
 }
 
 impl fmt::Debug for Failure {

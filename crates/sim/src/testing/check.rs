@@ -1,10 +1,12 @@
 //! Searches and replays as tests: a failure is explained, saved and returned as an error.
 
+use std::path::Path;
+
 use rumormill_core::{Instant, Outcome};
 
 use super::Failure;
 use crate::engine::Control;
-use crate::evidence::{Assessment, Summary};
+use crate::evidence::{Assessment, Inconclusive, Summary};
 use crate::exhaustive::{Exhaustive, Verdict};
 use crate::search::subject::cargo_test::SERVE;
 use crate::search::subject::{Purpose, Subject, advance, guarded, reason};
@@ -25,23 +27,33 @@ impl Search<'_> {
         }
         let Findings { summary, finding, inconclusive, .. } = self.run();
         match finding {
-            None if summary.seeds == 0 && inconclusive.is_none() => Err(Failure::NoSeeds),
-            None => inconclusive.map_or(Ok(summary), |mut why| {
-                let case = why.run.as_deref().and_then(|json| Case::parse(json).ok());
-                why.text.extend(case.map(|case| case.save(self.folder.as_deref(), &self.subject)));
-                Err(Failure::Inconclusive(why))
-            }),
-            Some(Finding::Nondeterminism { seed, text } | Finding::Invalid { seed, text }) => {
-                Err(Failure::Seed { seed, reason: text })
-            }
             Some(Finding::Counterexample(found)) => {
-                let saved = Case::parse(&found.json).map(|case| case.save(self.folder.as_deref(), &self.subject));
-                Err(Failure::Seed {
-                    seed: found.settings.seed,
-                    reason: format!("{found}{}", saved.unwrap_or_default()),
-                })
+                let saved = save(&found.json, self.folder.as_deref(), &self.subject);
+                return Err(Failure::Seed { seed: found.settings.seed, reason: format!("{found}{saved}") });
             }
+            Some(Finding::Nondeterminism { seed, text } | Finding::Invalid { seed, text }) => {
+                return Err(Failure::Seed { seed, reason: text });
+            }
+            None => {}
         }
+        if let Some(mut why) = inconclusive {
+            if let Some(json) = &why.run {
+                why.text += &save(json, self.folder.as_deref(), &self.subject);
+            }
+            return Err(Failure::Inconclusive(why));
+        }
+        if summary.seeds == 0 {
+            return Err(Failure::NoSeeds);
+        }
+        Ok(summary)
+    }
+}
+
+/// Saves the JSON of a [`Case`], and returns the lines that say where it is and how to replay it.
+fn save(json: &str, folder: Option<&Path>, subject: &Subject) -> String {
+    match Case::parse(json) {
+        Ok(case) => case.save(folder, subject),
+        Err(_) => String::new(),
     }
 }
 
@@ -58,36 +70,64 @@ impl Exhaustive<'_> {
         if verdict.is_pass() {
             return Ok(verdict);
         }
-        let case = verdict.counterexample.as_ref().and_then(|found| Case::parse(&found.json).ok());
-        let saved = case.map(|case| case.save(folder.as_deref(), subject)).unwrap_or_default();
-        Err(Failure::NotProved(format!("{verdict}{saved}")))
+        let mut text = verdict.to_string();
+        if let Some(found) = &verdict.counterexample {
+            text += &save(&found.json, folder.as_deref(), subject);
+        }
+        Err(Failure::NotProved(text))
     }
+}
+
+/// Why the replay of a saved failure does not pass.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ReplayError {
+    /// The saved run fails, or cannot start.
+    #[error("{explanation}{saved}")]
+    StillFails { explanation: String, saved: String },
+    /// The saved run could not be judged.
+    #[error("inconclusive: {0}")]
+    Undecided(Inconclusive),
+    /// The saved run passes, but a neighbour or a run of the new search fails.
+    #[error("{verdict}\n{explanation}{saved}")]
+    OtherRunFails { verdict: String, explanation: String, saved: String },
+    /// The saved run passes, but the verification could not run, or its search has not passed.
+    #[error("{0}")]
+    Unverified(String),
 }
 
 impl Case {
     /// Runs the case and, if it passes, its neighbours and a new search. Explains the first run that fails.
-    pub(crate) fn replay(self, subject: Subject) -> Result<Report, String> {
+    pub(super) fn replay(self, subject: Subject) -> Result<Report, ReplayError> {
         let settings = self.settings();
-        let (report, Assessment { gaps, .. }) = match subject.run_and_assess(&settings) {
+        let (report, assessment) = match subject.run_and_assess(&settings) {
             Ok(passed) => passed,
-            Err(text) => return Err(text + &self.save(None, &subject)),
+            Err(explanation) => return Err(ReplayError::StillFails { explanation, saved: self.save(None, &subject) }),
         };
-        if let Some(why) = gaps.iter().find(|why| why.gap == Gap::Undecided) {
-            return Err(format!("inconclusive: {why}"));
+        if let Some(why) = assessment.gaps.into_iter().find(|why| why.gap == Gap::Undecided) {
+            return Err(ReplayError::Undecided(why));
         }
+
         // A test has no time budget, so that its verdict is the same on every machine.
-        let budget = subject.shrink_budget / if self.neighbours.is_some() { 1 } else { 4 };
+        let budget = if self.neighbours.is_some() { subject.shrink_budget } else { subject.shrink_budget / 4 };
         let goal = Goal { confidence: CONFIDENCE, is_over: &|_, _| false };
-        let namesake = subject.checking(&[]);
+        // The search consumes the subject. Saving a failure only needs its names, which a copy without checks has too.
+        let subject_for_saving = subject.checking(&[]);
         let search = Search::around(subject, Some(&self), &settings);
-        let verification = search.verify_within(Some(&self), Some(&settings), &goal, budget)?;
+        let verification = search
+            .verify_within(Some(&self), Some(&settings), &goal, budget)
+            .map_err(|error| ReplayError::Unverified(error.to_string()))?;
         if let Some(found) = &verification.counterexample {
-            let saved = Self::parse(&found.json).map(|case| case.save(None, &namesake)).unwrap_or_default();
-            return Err(format!("{verification}\n{}{saved}", found.tell("")));
+            let saved = save(&found.json, None, &subject_for_saving);
+            return Err(ReplayError::OtherRunFails {
+                verdict: verification.to_string(),
+                explanation: found.tell(""),
+                saved,
+            });
         }
         if !verification.search_passed {
-            return Err(verification.to_string());
+            return Err(ReplayError::Unverified(verification.to_string()));
         }
+
         let version = self.version.as_deref().unwrap_or("0.1.2 or earlier");
         let saved_by =
             if version == env!("CARGO_PKG_VERSION") { String::new() } else { format!(" of Rumormill {version}") };
@@ -105,7 +145,7 @@ impl Subject {
         self.run_and_assess(settings).map(|(report, _)| report)
     }
 
-    /// Like [`Subject::run`], and also judges the run's evidence.
+    /// Runs these settings once, and judges the evidence of a run that passes. Fails as [`Subject::run`] does.
     #[doc(hidden)]
     pub fn run_and_assess(&self, settings: &Settings) -> Result<(Report, Assessment), String> {
         guarded(|| {
@@ -115,7 +155,8 @@ impl Subject {
             let report = run.report();
             if let Some(why) = report.refusal() {
                 return Err(why.into());
-            } else if report.outcome == Outcome::Completed {
+            }
+            if report.outcome == Outcome::Completed {
                 return Ok((report, Assessment::of(&*run)));
             }
             let reason = reason(&run);
@@ -127,11 +168,22 @@ impl Subject {
 
     /// If this process was started by a `CargoTest::command` for this subject, serves the protocol and exits.
     pub(crate) fn serve_if_requested(&self) {
-        let prefix = format!("{SERVE}{}/", self.type_name);
-        let is_checked = |property: &str| property.is_empty() || self.names().contains(&property);
-        if std::env::args_os().any(|word| word.to_string_lossy().strip_prefix(&prefix).is_some_and(is_checked)) {
+        if self.is_requested() {
             #[cfg(unix)]
             std::process::exit(self.serve().is_err().into());
         }
+    }
+
+    /// Whether an argument of this process names this subject's type, and either no property or one that it checks.
+    fn is_requested(&self) -> bool {
+        let prefix = format!("{SERVE}{}/", self.type_name);
+        for argument in std::env::args_os() {
+            if let Some(property) = argument.to_string_lossy().strip_prefix(&prefix)
+                && (property.is_empty() || self.names().contains(&property))
+            {
+                return true;
+            }
+        }
+        false
     }
 }
