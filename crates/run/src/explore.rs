@@ -23,7 +23,7 @@ use super::{Order, Workbench};
 pub use super::variants::{Size, TRIES_MAX};
 pub use failure::{Failure, screen, suspect};
 pub use found::{Found, Nondeterminism};
-pub(crate) use prepared::{Prepared, is_exception};
+pub(crate) use prepared::Prepared;
 pub use progress::Step;
 
 /// A request for a search: the experiment, its seeds, the limits of the search, and the folders that it writes.

@@ -1,6 +1,8 @@
-//! The search that has found a failure, as a line of the failure's experiment file. With it, `verify` reads today's files.
+//! Records which search has found a failure, in a comment of the failure's experiment file. `verify` uses that record
+//! to repeat the search with the project's current files.
 //!
-//! It names an experiment, and so programs. That is why it is not in the failure's JSON file, which is only data.
+//! The record names an experiment, which can start programs. So it is kept out of the failure's JSON file, which must
+//! stay safe to open.
 
 use std::path::{Path, PathBuf};
 
@@ -9,30 +11,31 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Order, Resolved};
 
-/// The start of that line, which is a comment.
+/// The start of the comment's line. The record follows as JSON.
 const FOUND_BY: &str = "Found by ";
 
+/// The experiment and the options of the search that has found a failure.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct FoundBy {
-    /// A built-in experiment, or a file. In the line, its path starts at the failure's folder.
+    /// The name of a built-in experiment, or a path. In the comment, a path is relative to the failure's folder.
     pub experiment: String,
     #[serde(skip_serializing_if = "ComposeOptions::is_empty")]
     pub compose: ComposeOptions,
-    /// Whether a command of those options is left out, because it has a secret.
+    /// Whether a test command is left out of `compose`, because it contains a secret.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_command: bool,
     /// The parameters that the user has set.
     #[serde(skip_serializing_if = "Values::is_empty")]
     pub values: Values,
-    /// Those of the failing run, which also has the values of its variant, its row and its shrinking.
+    /// The parameters of the failing run: the user's, and those from its variant, its row and its shrinking.
     #[serde(skip_serializing_if = "Values::is_empty")]
     pub run: Values,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub check: Option<Vec<String>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time_limit: Option<std::time::Duration>,
-    /// The variables of the environment that its Compose files have read.
+    /// The environment variables that were set, among those that the experiment's Compose files read.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub variables: Vec<String>,
 }
@@ -54,13 +57,10 @@ impl FoundBy {
         let experiment = &run.experiment;
         let mut line = Self { run: run.order.values.clone(), ..self.clone() };
         line.experiment = experiment.name_from(folder, &self.experiment);
-        line.variables = experiment.variables.iter().filter(|(_, is_set)| **is_set).map(|it| it.0.clone()).collect();
-        // The hosts have a reference in place of a secret, and then lack the command's text.
-        let hosts = serde_json::to_string(&program.map(|program| &program.arguments)).unwrap_or_default();
-        line.compose.test_commands.retain(|command| {
-            let script = serde_json::json!(command.split_once(':').unwrap_or_default().1.trim()).to_string();
-            hosts.contains(&script[1..script.len() - 1])
-        });
+        line.variables =
+            experiment.variables.iter().filter(|(_, is_set)| **is_set).map(|(name, _)| name.clone()).collect();
+        let arguments = serde_json::to_string(&program.map(|program| &program.arguments)).unwrap_or_default();
+        line.compose.test_commands.retain(|command| is_free_of_secrets(command, &arguments));
         line.lacks_command = line.compose.test_commands != self.compose.test_commands;
         format!("{FOUND_BY}{}", serde_json::to_string(&line).unwrap_or_default())
     }
@@ -71,17 +71,26 @@ impl FoundBy {
         let mut found_by: Self = serde_json::from_str(line).ok()?;
         if Gallery::is_file_name(&found_by.experiment) {
             let folder = rumormill_fs::parent(failure.path.as_ref()?);
-            found_by.experiment = shortened(&folder.join(&found_by.experiment)).to_string_lossy().into_owned();
+            let file = folder.join(&found_by.experiment);
+            // Messages show the path, so a short one is better.
+            let file = relative_to_working_directory(&file).unwrap_or(file);
+            found_by.experiment = file.to_string_lossy().into_owned();
         }
         Some(found_by)
     }
 }
 
-/// Returns a path from the working directory if the file lies there, since messages show it.
-fn shortened(file: &Path) -> PathBuf {
-    let inside = || {
-        let folder = rumormill_fs::parent(file).canonicalize().ok()?;
-        Some(folder.strip_prefix(Path::new(".").canonicalize().ok()?).ok()?.join(file.file_name()?))
-    };
-    inside().unwrap_or_else(|| file.into())
+/// Whether a test command, `SERVICE: SCRIPT`, has no secret. `arguments` is the JSON of the program's arguments, in
+/// which references replace the secrets. So it contains the script unchanged only if that has none.
+fn is_free_of_secrets(command: &str, arguments: &str) -> bool {
+    let (_, script) = command.split_once(':').unwrap_or_default();
+    let quoted = serde_json::json!(script.trim()).to_string();
+    arguments.contains(&quoted[1..quoted.len() - 1])
+}
+
+/// Returns a file's path relative to the working directory, or `None` if the file lies elsewhere.
+fn relative_to_working_directory(file: &Path) -> Option<PathBuf> {
+    let folder = rumormill_fs::parent(file).canonicalize().ok()?;
+    let working_directory = Path::new(".").canonicalize().ok()?;
+    Some(folder.strip_prefix(working_directory).ok()?.join(file.file_name()?))
 }

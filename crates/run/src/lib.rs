@@ -101,7 +101,7 @@ pub struct Workbench {
 pub struct PeerCommand {
     /// The program.
     pub binary: PathBuf,
-    /// Its arguments.
+    /// The program's arguments.
     pub args: Vec<String>,
 }
 
@@ -130,14 +130,17 @@ impl Workbench {
     ///
     /// # Errors
     /// When the recording cannot be created or the thread cannot be spawned. Nothing is left behind.
-    pub fn start(&self, resolved: Resolved, observer: Box<dyn Observer>) -> Result<RunHandle, StartError> {
+    pub fn start(&self, mut resolved: Resolved, observer: Box<dyn Observer>) -> Result<RunHandle, StartError> {
         let protocol = self.protocol_of(&resolved.experiment)?;
-        let (resolved, unapplied) = self.concretized(resolved);
+        let unapplied = self.make_plan_concrete(&mut resolved);
         start::start(resolved, unapplied, protocol, self.peer.clone(), self.registry.cluster.clone(), observer)
     }
 
-    /// Executes a run to its end, and simulates an adaptive plan only once: the recording gets its concrete faults at the
-    /// end. A run whose service turns out never to have answered is replaced by a second, so both callbacks can be called twice.
+    /// Executes a run to its end. An adaptive plan is simulated only once, and the recording gets its concrete faults
+    /// at the end.
+    ///
+    /// If the service fails to recover, but does not answer without faults either, the run is deleted and repeated with
+    /// that allowed. So both callbacks can be called twice.
     ///
     /// # Errors
     /// Those of [`Workbench::start`].
@@ -149,42 +152,58 @@ impl Workbench {
         on_start: &mut dyn FnMut(&RunHandle),
     ) -> Result<(RunFile, Option<Assessment>), StartError> {
         let protocol = self.protocol_of(&resolved.experiment)?;
-        let mut missed = Vec::new();
+        let mut unapplied = Vec::new();
         if resolved.order.mode != Mode::Sim {
-            (resolved, missed) = self.concretized(resolved);
+            unapplied = self.make_plan_concrete(&mut resolved);
         }
         loop {
-            let (peer, cluster) = (self.peer.clone(), self.registry.cluster.clone());
-            let handle = start::start(resolved.clone(), missed, Arc::clone(&protocol), peer, cluster, observer())?;
+            let peer = self.peer.clone();
+            let cluster = self.registry.cluster.clone();
+            let handle = start::start(resolved.clone(), unapplied, Arc::clone(&protocol), peer, cluster, observer())?;
             on_start(&handle);
-            let (control, folder) = (Arc::clone(&handle.control), handle.folder.clone());
+            let control = Arc::clone(&handle.control);
+            let folder = handle.folder.clone();
             let (file, assessment) = handle.wait_and_assess();
             let Some(plan) = control.lock().excused.take() else { return Ok((file, assessment)) };
-            _ = folder.map(std::fs::remove_dir_all);
+
+            if let Some(folder) = folder {
+                _ = std::fs::remove_dir_all(folder);
+            }
             resolved.setup.plan = plan;
-            missed = assessment.into_iter().flat_map(|it| it.unapplied).filter(|it| it.fault.is_adaptive()).collect();
+            unapplied = match assessment {
+                Some(assessment) => only_adaptive(assessment.unapplied),
+                None => Vec::new(),
+            };
         }
     }
 
     /// Replaces an adaptive plan with the faults that it causes, by simulating the run once.
     #[must_use]
-    pub fn with_concrete_plan(&self, resolved: Resolved) -> Resolved {
-        self.concretized(resolved).0
+    pub fn with_concrete_plan(&self, mut resolved: Resolved) -> Resolved {
+        self.make_plan_concrete(&mut resolved);
+        resolved
     }
 
-    /// Like [`Workbench::with_concrete_plan`]. Also returns the aimed faults that hit nothing, which that plan omits.
-    fn concretized(&self, mut resolved: Resolved) -> (Resolved, Vec<Timed>) {
+    /// Replaces an adaptive plan with the faults that it causes. Returns the adaptive faults that hit nothing, which
+    /// the concrete plan omits.
+    fn make_plan_concrete(&self, resolved: &mut Resolved) -> Vec<Timed> {
         if resolved.setup.plan.is_adaptive()
             && let Ok(protocol) = self.protocol_of(&resolved.experiment)
-            && let Some((plan, unapplied)) = trial::concrete_plan(&*protocol, &resolved)
+            && let Some(concrete) = trial::concrete_plan(&*protocol, resolved)
         {
-            resolved.setup.plan = plan;
-            return (resolved, unapplied.into_iter().filter(|timed| timed.fault.is_adaptive()).collect());
+            resolved.setup.plan = concrete.plan;
+            return only_adaptive(concrete.unapplied);
         }
-        (resolved, Vec::new())
+        Vec::new()
     }
 }
 
+fn only_adaptive(mut faults: Vec<Timed>) -> Vec<Timed> {
+    faults.retain(|timed| timed.fault.is_adaptive());
+    faults
+}
+
+/// Marks a run as ended by this error.
 fn failed(file: RunFile, error: String) -> RunFile {
     RunFile { state: State::Ended, outcome: Some(Outcome::Failed), error: Some(error), ..file }
 }

@@ -13,7 +13,7 @@ use super::branch::Branched;
 use super::{Mode, limits};
 use crate::Registry;
 use crate::checks;
-use rumormill_experiment::{Experiment, Gallery, Problem, Problems, Program, ProgramKind, Setup, Values};
+use rumormill_experiment::{Experiment, Gallery, Problem, Problems, ProgramKind, Setup, Values};
 
 /// A run request: the experiment to run and the user's settings for it.
 #[doc(alias = "RunRequest")]
@@ -91,9 +91,13 @@ impl std::str::FromStr for Speed {
         if text == "max" {
             return Ok(Self::Max);
         }
-        let times = text.parse::<f64>().ok().filter(|times| (1e-6..=1e6).contains(times));
-        let next = "write max, 1 for real time, or a factor such as 0.1";
-        times.map(Self::Times).ok_or_else(|| Problem::field("speed", format!("\"{text}\" is not a speed")).next(next))
+        if let Ok(times) = text.parse::<f64>()
+            && (1e-6..=1e6).contains(&times)
+        {
+            return Ok(Self::Times(times));
+        }
+        let advice = "write max, 1 for real time, or a factor such as 0.1";
+        Err(Problem::field("speed", format!("\"{text}\" is not a speed")).next(advice))
     }
 }
 
@@ -119,7 +123,7 @@ impl Resolved {
         Self::validate(experiment, saved, order, registry)
     }
 
-    /// Like `new`, for an experiment that is already loaded.
+    /// Validates a request to run an experiment that is already loaded, and fills in its defaults.
     ///
     /// # Errors
     /// All problems with the request, each with its field.
@@ -139,7 +143,8 @@ impl Resolved {
         Self::with_protocol(experiment, saved, order, registry, &*protocol)
     }
 
-    /// The rest of `validate`. Loading a program takes long, so the variants of a search share that.
+    /// Validates a run request whose protocol is already loaded. Loading a program takes long, so the variants of a
+    /// search share one protocol.
     pub(super) fn with_protocol(
         experiment: Experiment,
         saved: Option<&Setup>,
@@ -147,29 +152,9 @@ impl Resolved {
         registry: &Registry,
         protocol: &dyn Runnable,
     ) -> Result<Self, Problems> {
-        let typed = experiment.with_current_names(&order.values);
-        order.values = experiment.with_seeded_draws(&typed, order.seed);
-        let mut setup = match experiment.resolve(&order.values) {
-            // An error's column should refer to the text as it was typed.
-            Err(problems) if order.values != typed => return Err(experiment.resolve(&typed).err().unwrap_or(problems)),
-            resolved => resolved?,
-        };
-        if experiment.is_python_default() && protocol.lacks_workload(&setup.parameters) {
-            order.values.entry("clients".into()).or_insert(0.into());
-            setup = experiment.resolve(&order.values)?;
-        }
-        if experiment.is_compose_file() {
-            let services = protocol.services(&setup.parameters);
-            if services.is_spared_crashes {
-                order.values.entry("crashes".into()).or_insert(false.into());
-                setup = experiment.resolve(&order.values)?;
-            }
-            setup.stop.time_limit += services.start_allowance;
-        }
+        let mut setup = resolve_values(&experiment, &mut order, protocol)?;
         if let Some(saved) = saved {
-            let unchanged = saved.parameters.0.clone().into_iter().filter(|(name, _)| !order.values.contains_key(name));
-            setup.parameters.0.extend(unchanged);
-            (setup.plan, setup.topology) = (saved.plan.clone(), saved.topology);
+            adopt_saved_run(&mut setup, saved, &order.values);
         }
         if let Some(time_limit) = order.time_limit {
             if time_limit.is_zero() {
@@ -178,46 +163,38 @@ impl Resolved {
             setup.stop.time_limit = time_limit;
         }
         complete_plan(&mut setup.plan, &experiment, protocol);
-        // With only exceptions, the rest is as in the experiment.
-        if let Some(check) =
-            order.check.as_mut().filter(|it| it.first().is_some_and(|it| it.starts_with(checks::EXCEPT)))
+        if let Some(check) = &mut order.check
+            && is_exception(check)
         {
             check.splice(..0, experiment.check.clone());
         }
-        let check = order.check.as_ref().unwrap_or(&experiment.check);
-        if check.is_empty() || check.iter().any(|name| name.strip_prefix(checks::EXCEPT) == Some(checks::RECOVERS)) {
+        if excludes_recovery(order.check.as_ref().unwrap_or(&experiment.check)) {
             setup.plan.allow(&[Gap::NoRecovery]);
         }
-        if setup.plan.file_system().is_some() && !protocol.may_have_machines() {
-            let message = "file_system() is for servers, Maelstrom nodes, and tokio and asyncio hosts";
-            return Err(Problem::field("experiment", message).next("a protocol's disk is set with disk(..)").into());
-        }
-        let is_for_servers = |fault: &Fault| matches!(fault, Fault::SetCommand { .. } | Fault::AwaitReady { .. });
-        let is_whole = |it: &Program| matches!(it.kind, ProgramKind::Servers | ProgramKind::Maelstrom);
-        if setup.plan.faults.iter().any(|it| is_for_servers(&it.fault)) && !protocol.program().is_some_and(is_whole) {
-            let message = "only the hosts of servers(..) have a command line, or get ready";
-            return Err(Problem::field("experiment", message).next("remove `command` and await_ready()").into());
-        }
-        let are_servers = protocol.program().is_some_and(|it| it.kind == ProgramKind::Servers);
-        if setup.plan.faults.iter().any(|it| matches!(it.fault, Fault::Strike { .. })) && !are_servers {
-            let message = "only the hosts of servers(..) have sites";
-            return Err(Problem::field("experiment", message).next("replace strike() by when(..)").into());
-        }
+        check_plan(&setup.plan, protocol)?;
+
         let resolved = Self { order, experiment, setup };
-        if protocol.program().is_some_and(|program| program.kind == ProgramKind::Reporter) {
-            crate::launched_programs::check(&resolved, registry.cluster.is_some())?;
-        }
-        limits::check(&resolved, protocol.state_bytes(), registry.cluster.as_ref().map_or(1, |it| it.host_count()))?;
-        protocol.check(&resolved.setup.parameters).map_err(|error| parameter_problem(&error))?;
-        resolved.checks(&protocol.properties()).map_err(|problem| match resolved.order.check {
-            Some(_) => problem,
-            None => problem.in_file(resolved.experiment.file()),
-        })?;
-        let settings = resolved.settings();
-        protocol
-            .check_settings(&settings)
-            .map_err(|error| Problem::field(settings_field(error.field()), error.why()))?;
+        resolved.check_runnable(registry, protocol)?;
         Ok(resolved)
+    }
+
+    /// Checks that the machine can hold this run, and that the protocol accepts its parameters, checks and settings.
+    fn check_runnable(&self, registry: &Registry, protocol: &dyn Runnable) -> Result<(), Problems> {
+        if protocol.program().is_some_and(|program| program.kind == ProgramKind::Reporter) {
+            crate::launched_programs::check(self, registry.cluster.is_some())?;
+        }
+        let host_count = registry.cluster.as_ref().map_or(1, |cluster| cluster.host_count());
+        limits::check(self, protocol.state_bytes(), host_count)?;
+        protocol.check(&self.setup.parameters).map_err(|error| parameter_problem(&error))?;
+        match self.checks(&protocol.properties()) {
+            Ok(_) => {}
+            Err(problem) if self.order.check.is_some() => return Err(problem.into()),
+            Err(problem) => return Err(problem.in_file(self.experiment.file()).into()),
+        }
+        if let Err(error) = protocol.check_settings(&self.settings()) {
+            return Err(Problem::field(settings_field(error.field()), error.why()).into());
+        }
+        Ok(())
     }
 
     /// Returns the simulator settings for this run.
@@ -266,6 +243,75 @@ impl Resolved {
     }
 }
 
+/// Completes the request's values with the defaults that depend on the seed or on the protocol, and resolves the
+/// experiment with them.
+fn resolve_values(experiment: &Experiment, order: &mut Order, protocol: &dyn Runnable) -> Result<Setup, Problems> {
+    let typed = experiment.with_current_names(&order.values);
+    order.values = experiment.with_seeded_draws(&typed, order.seed);
+    let mut setup = match experiment.resolve(&order.values) {
+        Ok(setup) => setup,
+        Err(problems) if order.values == typed => return Err(problems),
+        // An error's column should refer to the text as it was typed.
+        Err(problems) => return Err(experiment.resolve(&typed).err().unwrap_or(problems)),
+    };
+    if experiment.is_python_default() && protocol.lacks_workload(&setup.parameters) {
+        order.values.entry("clients".into()).or_insert(0.into());
+        setup = experiment.resolve(&order.values)?;
+    }
+    if experiment.is_compose_file() {
+        let services = protocol.services(&setup.parameters);
+        if services.is_spared_crashes {
+            order.values.entry("crashes".into()).or_insert(false.into());
+            setup = experiment.resolve(&order.values)?;
+        }
+        setup.stop.time_limit += services.start_allowance;
+    }
+    Ok(setup)
+}
+
+/// Gives a setup the plan and the topology of a saved run, and those of its parameters that the user has not `chosen`.
+fn adopt_saved_run(setup: &mut Setup, saved: &Setup, chosen: &Values) {
+    for (name, value) in &saved.parameters.0 {
+        if !chosen.contains_key(name) {
+            setup.parameters.0.insert(name.clone(), value.clone());
+        }
+    }
+    setup.plan = saved.plan.clone();
+    setup.topology = saved.topology;
+}
+
+/// Whether a list of checks is empty, or names recovery as an exception.
+fn excludes_recovery(check: &[String]) -> bool {
+    check.is_empty() || check.iter().any(|name| name.strip_prefix(checks::EXCEPT) == Some(checks::RECOVERS))
+}
+
+/// Refuses a plan with entries that this kind of protocol cannot have.
+fn check_plan(plan: &Plan, protocol: &dyn Runnable) -> Result<(), Problem> {
+    if plan.file_system().is_some() && !protocol.may_have_machines() {
+        let message = "file_system() is for servers, Maelstrom nodes, and tokio and asyncio hosts";
+        return Err(Problem::field("experiment", message).next("a protocol's disk is set with disk(..)"));
+    }
+    let kind = protocol.program().map(|program| program.kind);
+    let needs_whole_programs =
+        plan.faults.iter().any(|timed| matches!(timed.fault, Fault::SetCommand { .. } | Fault::AwaitReady { .. }));
+    if needs_whole_programs && !matches!(kind, Some(ProgramKind::Servers | ProgramKind::Maelstrom)) {
+        let message = "only the hosts of servers(..) have a command line, or get ready";
+        return Err(Problem::field("experiment", message).next("remove `command` and await_ready()"));
+    }
+    let needs_sites = plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Strike { .. }));
+    if needs_sites && kind != Some(ProgramKind::Servers) {
+        let message = "only the hosts of servers(..) have sites";
+        return Err(Problem::field("experiment", message).next("replace strike() by when(..)"));
+    }
+    Ok(())
+}
+
+/// Whether a list of checks only names exceptions, which are taken away from the experiment's own list.
+pub(crate) fn is_exception(check: &[String]) -> bool {
+    check.first().is_some_and(|name| name.starts_with(checks::EXCEPT))
+}
+
+/// Refuses a mode in which the experiment cannot run.
 pub(super) fn check_mode(experiment: &Experiment, order: &Order) -> Result<(), Problems> {
     if !experiment.modes.contains(&order.mode) {
         let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();
@@ -290,6 +336,7 @@ pub(super) fn complete_plan(plan: &mut Plan, experiment: &Experiment, protocol: 
     }
 }
 
+/// Converts a protocol's error into a problem with the field of the parameter.
 pub(super) fn parameter_problem(error: &rumormill_core::ParameterError) -> Problem {
     use rumormill_core::ParameterError::{Missing, Range, Type};
     match error {

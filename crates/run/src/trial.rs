@@ -21,6 +21,7 @@ use rumormill_experiment::Setup;
 /// The virtual time between checks for cancellation.
 const SLICE: Duration = Duration::from_millis(100);
 
+/// The wall time between checks of whether a run on another thread has ended.
 const TICK: Duration = Duration::from_millis(20);
 
 /// The results of one run.
@@ -36,6 +37,7 @@ pub(crate) struct Trial {
     pub(crate) gauges: BTreeMap<String, f64>,
 }
 
+/// Builds the simulation of a run, with its checks. Returns `None` if the run cannot start.
 fn simulation(
     protocol: &dyn Runnable,
     resolved: &Resolved,
@@ -46,40 +48,51 @@ fn simulation(
     protocol.simulate_checked(&resolved.setup.parameters, resolved.settings(), sink, checked).ok()
 }
 
-/// Simulates the run once to resolve its adaptive plan into concrete faults. Also returns the unapplied ones.
-pub(super) fn concrete_plan(protocol: &dyn Runnable, resolved: &Resolved) -> Option<(Plan, Vec<Timed>)> {
-    let simulate = || {
-        let simulation = finished(protocol, resolved)?;
-        let (plan, assessment, report) = (simulation.concrete_plan()?, simulation.assess(), simulation.report());
-        drop(simulation);
-        Some((
-            excused(protocol, resolved, &plan, &report).unwrap_or(plan),
-            assessment.map(|it| it.unapplied).unwrap_or_default(),
-        ))
-    };
-    catch_panic(simulate).ok()?
+/// The faults into which one simulation has resolved an adaptive plan.
+pub(super) struct ConcretePlan {
+    pub(super) plan: Plan,
+    /// The entries of the original plan that were never applied.
+    pub(super) unapplied: Vec<Timed>,
 }
 
-fn finished(protocol: &dyn Runnable, resolved: &Resolved) -> Option<Box<dyn Simulated>> {
+/// Simulates the run once to resolve its adaptive plan. Returns `None` if the run cannot start, or panics.
+pub(super) fn concrete_plan(protocol: &dyn Runnable, resolved: &Resolved) -> Option<ConcretePlan> {
+    catch_panic(|| simulate_plan(protocol, resolved)).ok()?
+}
+
+fn simulate_plan(protocol: &dyn Runnable, resolved: &Resolved) -> Option<ConcretePlan> {
+    let simulation = simulate_to_end(protocol, resolved)?;
+    let plan = simulation.concrete_plan()?;
+    let unapplied = simulation.assess().map(|assessment| assessment.unapplied).unwrap_or_default();
+    let report = simulation.report();
+    // `excused` may start a second simulation, so this one frees its memory and processes first.
+    drop(simulation);
+    let plan = excused(protocol, resolved, &plan, &report).unwrap_or(plan);
+    Some(ConcretePlan { plan, unapplied })
+}
+
+fn simulate_to_end(protocol: &dyn Runnable, resolved: &Resolved) -> Option<Box<dyn Simulated>> {
     let mut simulation = simulation(protocol, resolved, None)?;
     simulation.run_until(Instant::MAX);
     Some(simulation)
 }
 
-/// As in a search, the faults are not to blame if the service does not answer without them either. For such a run, returns
-/// its concrete plan with that allowed.
-pub(super) fn excused(
-    protocol: &dyn Runnable,
-    resolved: &Resolved,
-    plan: &Plan,
-    report: &rumormill_sim::Report,
-) -> Option<Plan> {
-    plan.final_reads().and(report.violations.first()).filter(|violation| violation.property == RECOVERS)?;
+/// Decides whether a run's failure to recover is excused. As in a search, it is if the service does not answer in a
+/// control run without faults either. Returns the concrete `plan` with that allowed, or `None` if there is no excuse.
+pub(super) fn excused(protocol: &dyn Runnable, resolved: &Resolved, plan: &Plan, report: &Report) -> Option<Plan> {
+    let violation = report.violations.first()?;
+    if violation.property != RECOVERS || plan.final_reads().is_none() {
+        return None;
+    }
     let mut control = resolved.clone();
     control.setup.plan = without_faults(&Settings { plan: plan.clone(), ..resolved.settings() }).plan;
+    let assessment = simulate_to_end(protocol, &control)?.assess()?;
+    if assessment.summary.activity.runs.unrecovered == 0 {
+        return None;
+    }
     let mut plan = plan.clone();
     plan.allow(&[Gap::NoRecovery]);
-    (finished(protocol, &control)?.assess()?.summary.activity.runs.unrecovered > 0).then_some(plan)
+    Some(plan)
 }
 
 impl Workbench {
@@ -95,14 +108,17 @@ impl Workbench {
     ) -> Option<Trial> {
         let order = Order { seed, record: None, ..resolved.order.clone() };
         let resolved = Resolved { order, experiment: resolved.experiment.clone(), setup: setup.clone() };
-        match resolved.order.mode {
-            Mode::Sim => catch_panic(|| self.simulate_alone(&resolved, cancel, gauges)).unwrap_or_else(|why| {
-                Some(Trial::of_file(&RunFile { error: Some(format!("the run {why}")), ..RunFile::default() }))
-            }),
-            _ => self.wait_for(resolved, cancel).map(|file| Trial::of_file(&file)),
+        if resolved.order.mode != Mode::Sim {
+            return self.wait_for(resolved, cancel).map(|file| Trial::of_file(&file));
+        }
+        match catch_panic(|| self.simulate_alone(&resolved, cancel, gauges)) {
+            Ok(trial) => trial,
+            // A run that panics counts as failed, with no measurements.
+            Err(_) => Some(Trial::of_file(&RunFile::default())),
         }
     }
 
+    /// Simulates a run on this thread. Returns `None` if the run is cancelled or cannot start.
     fn simulate_alone(&self, resolved: &Resolved, cancel: &AtomicBool, gauges: Option<Gauges>) -> Option<Trial> {
         let began = Wall::now();
         let sink = gauges.clone().map(|gauges| Box::new(gauges) as Box<dyn Sink + Send>);
@@ -110,21 +126,24 @@ impl Workbench {
         let mut until = Instant::ZERO;
         loop {
             until = until + SLICE;
-            match simulation.run_until(until) {
-                Some(_) => {
-                    let trial = Trial::of_report(&simulation.report(), began.elapsed());
-                    return Some(Trial { gauges: gauges.map(|gauges| gauges.means()).unwrap_or_default(), ..trial });
-                }
-                None if cancel.load(Ordering::Relaxed) => return None,
-                None => {}
+            if simulation.run_until(until).is_some() {
+                break;
+            }
+            if cancel.load(Ordering::Relaxed) {
+                return None;
             }
         }
+        let mut trial = Trial::of_report(&simulation.report(), began.elapsed());
+        if let Some(gauges) = gauges {
+            trial.gauges = gauges.means();
+        }
+        Some(trial)
     }
 
     /// Starts a run and waits for it to end. Returns `None` if it cannot start, or if `cancel` stops it.
     pub fn wait_for(&self, resolved: Resolved, cancel: &AtomicBool) -> Option<RunFile> {
-        let is_cancelled = || cancel.load(Ordering::Relaxed);
-        self.wait_until(resolved, &is_cancelled).filter(|_| !is_cancelled())
+        let file = self.wait_until(resolved, &|| cancel.load(Ordering::Relaxed))?;
+        if cancel.load(Ordering::Relaxed) { None } else { Some(file) }
     }
 
     /// Starts a run and waits for it to end, or stops it once `is_over`. Returns `None` if it cannot start.
@@ -144,15 +163,17 @@ impl Workbench {
 impl Trial {
     fn of_report(report: &Report, wall: Duration) -> Self {
         let rumormill_sim::Messages { sent, delivered, dropped, bytes, .. } = report.messages;
-        let target =
-            |target: &rumormill_sim::TargetReport| Target { met: target.met.into(), peers: target.peers.into() };
+        let mut targets = BTreeMap::new();
+        for (name, target) in &report.targets {
+            targets.insert(name.clone(), Target { met: target.met.into(), peers: target.peers.into() });
+        }
         Self {
             outcome: report.outcome,
             virtual_seconds: report.virtual_time.as_secs_f64(),
             wall_seconds: wall.as_secs_f64(),
             events: report.events,
             messages: Messages { sent, delivered, dropped, bytes },
-            targets: report.targets.iter().map(|(name, of)| (name.clone(), target(of))).collect(),
+            targets,
             gauges: BTreeMap::new(),
         }
     }

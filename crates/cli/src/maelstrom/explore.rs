@@ -56,9 +56,13 @@ fn save_for_shards(file: &str, source: &str) -> anyhow::Result<()> {
 impl ExploreArgs {
     pub(super) fn run(mut self, context: &Context) -> CommandResult {
         let options = self.nodes.options(0).map_err(Failure::input)?;
-        let (name, source) = (format!("maelstrom-{}", options.workload.name()), self.source(&options));
-        let (file, mut workbench) = (format!("{name}.star"), context.workbench()?);
-        self.search.seeds = self.search.seeds.or(self.test_count.map(|count| (1, count)));
+        let name = format!("maelstrom-{}", options.workload.name());
+        let file = format!("{name}.star");
+        let source = self.source(&options);
+        let mut workbench = context.workbench()?;
+        if let Some(count) = self.test_count {
+            self.search.seeds = Some((1, count));
+        }
         if self.search.is_sharded() {
             save_for_shards(&file, &source).map_err(Failure::input)?;
             return self.search.run(&workbench.open(&file)?, &Order::new(&file), self.threads, &Default::default());
@@ -69,61 +73,106 @@ impl ExploreArgs {
         self.search.run(&workbench, &Order::new(&name), self.threads, &Default::default())
     }
 
+    /// Returns the Starlark source of the experiment.
     fn source(&self, options: &Options) -> String {
-        let Options { workload, nodes, time_limit, recovery_time, concurrency, rate, latency, .. } = options;
+        let workload = options.workload.name();
+        let command = literal(&json!(options.command));
+        let arguments = self.protocol_arguments(options);
+        let count = options.nodes.len();
+        let latency = latency_argument(options);
+        let duration = duration_literal(options.time_limit);
+        let kinds = self.fault_kinds(options);
+        let settle = duration_literal(Duration::from_secs(1));
+        let clients = self.client_entries(options);
+        let limit = duration_literal(options.time_limit + options.recovery_time + Duration::from_secs(60));
+        let allow = literal(&json!(self.allow));
+        format!(
+            r#"experiment(
+    title = "Maelstrom: {workload}",
+    protocol = maelstrom({command}{arguments}),
+    parameters = [count("peers", {count}, min = 1, max = {count}, help = "Number of nodes")],
+    topology = full(),
+    network = latency({latency}),
+    faults = [at("0s", nemesis({duration}, kinds = {kinds}, settle = {settle})), {clients}],
+    stop = targets_met(within = {limit}),
+    allow = {allow},
+)
+"#
+        )
+    }
+
+    /// Returns the keyword arguments of `maelstrom(..)`, each after a comma. Those without a value are left out.
+    fn protocol_arguments(&self, options: &Options) -> String {
+        let think_time = if options.rate > 0.0 { Some(options.concurrency as f64 / options.rate) } else { None };
+        let power_cuts = if self.more_faults.iter().any(|name| name == "power-cut") { Some(true) } else { None };
         let arguments = json!({
             "name": Path::new(&options.command[0]).file_name().map(|name| name.to_string_lossy()),
-            "workload": workload.name(),
-            "nodes": nodes,
-            "final_reads_at": (*time_limit + *recovery_time).as_secs_f64(),
-            "think_time": (*rate > 0.0).then(|| *concurrency as f64 / rate),
+            "workload": options.workload.name(),
+            "nodes": options.nodes,
+            "final_reads_at": (options.time_limit + options.recovery_time).as_secs_f64(),
+            "think_time": think_time,
             "topology": options.topology.name(),
             "consistency_models": options.consistency.iter().map(ToString::to_string).collect::<Vec<_>>(),
             "availability": options.availability,
             "key_count": options.key_count,
             "max_txn_length": options.max_txn_length,
             "max_writes_per_key": options.max_writes_per_key,
-            "power_cuts": self.more_faults.iter().any(|name| name == "power-cut").then_some(true),
+            "power_cuts": power_cuts,
         });
-        let arguments = arguments.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
-        let arguments: String = arguments.map(|(name, value)| format!(", {name} = {}", literal(value))).collect();
-        let span = |time: Duration| literal(&format_duration(time).to_string().into());
-        let least = Duration::from_millis(1).min(*latency / 10);
-        let latency = match options.latency_dist {
-            _ if latency.is_zero() => r#"uniform = ("1ms", "5ms")"#.into(),
-            Distribution::Constant => format!("constant = {}", span(*latency)),
-            Distribution::Uniform => format!("uniform = ({}, {})", span(least), span(2 * *latency)),
-            Distribution::Exponential => format!("lognormal = ({}, {}, 0.85)", span(least), span(*latency * 7 / 10)),
-        };
-        let kinds = options.nemesis.iter().map(|kind| if *kind == FaultKind::Kill { "sigkill" } else { kind.name() });
-        let kinds = kinds.chain(["delay"]).chain(self.more_faults.iter().map(String::as_str));
-        let kinds = literal(&kinds.map(|kind| kind.replace('-', "_")).collect());
-        let [duration, settle, limit] =
-            [*time_limit, Duration::from_secs(1), *time_limit + *recovery_time + Duration::from_secs(60)].map(span);
-        let mut clients = format!(r#"at("0s", clients({concurrency}, {duration}, timeout = "{CALL_TIMEOUT}"))"#);
-        if *recovery_time > FinalReads::WITHIN && !workload.has_final_reads() {
-            clients += &format!(r#", at("0s", final_reads(within = {}))"#, span(*recovery_time));
+        let mut text = String::new();
+        for (name, value) in arguments.as_object().into_iter().flatten() {
+            if !value.is_null() {
+                text += &format!(", {name} = {}", literal(value));
+            }
+        }
+        text
+    }
+
+    /// Returns the list of the faults that the nemesis may choose, by their names in an experiment.
+    fn fault_kinds(&self, options: &Options) -> String {
+        let mut kinds = Vec::new();
+        for kind in &options.nemesis {
+            kinds.push(if *kind == FaultKind::Kill { "sigkill" } else { kind.name() });
+        }
+        kinds.push("delay");
+        kinds.extend(self.more_faults.iter().map(String::as_str));
+        literal(&kinds.iter().map(|kind| kind.replace('-', "_")).collect())
+    }
+
+    /// Returns the entries of the plan that follow the nemesis. At a rate of 0 there are none.
+    fn client_entries(&self, options: &Options) -> String {
+        let has_clients = options.rate > 0.0;
+        if !has_clients {
+            return String::new();
+        }
+        let duration = duration_literal(options.time_limit);
+        let mut entries =
+            format!(r#"at("0s", clients({}, {duration}, timeout = "{CALL_TIMEOUT}"))"#, options.concurrency);
+        if options.recovery_time > FinalReads::WITHIN && !options.workload.has_final_reads() {
+            entries += &format!(r#", at("0s", final_reads(within = {}))"#, duration_literal(options.recovery_time));
         }
         if self.no_shared_starts {
-            clients += r#", at("0s", shared_start(seeds = 1))"#;
+            entries += r#", at("0s", shared_start(seeds = 1))"#;
         }
-        let allow = literal(&json!(self.allow));
-        format!(
-            r#"experiment(
-    title = "Maelstrom: {}",
-    protocol = maelstrom({}{arguments}),
-    parameters = [count("peers", {count}, min = 1, max = {count}, help = "Number of nodes")],
-    topology = full(),
-    network = latency({latency}),
-    faults = [at("0s", nemesis({duration}, kinds = {kinds}, settle = {settle})), {}],
-    stop = targets_met(within = {limit}),
-    allow = {allow},
-)
-"#,
-            workload.name(),
-            literal(&json!(options.command)),
-            if *rate > 0.0 { &clients } else { "" },
-            count = nodes.len(),
-        )
+        entries
     }
+}
+
+/// Returns the argument of `latency(..)` that comes closest to Maelstrom's distribution.
+fn latency_argument(options: &Options) -> String {
+    let mean = options.latency;
+    if mean.is_zero() {
+        return r#"uniform = ("1ms", "5ms")"#.into();
+    }
+    let least = duration_literal(Duration::from_millis(1).min(mean / 10));
+    match options.latency_dist {
+        Distribution::Constant => format!("constant = {}", duration_literal(mean)),
+        Distribution::Uniform => format!("uniform = ({least}, {})", duration_literal(2 * mean)),
+        Distribution::Exponential => format!("lognormal = ({least}, {}, 0.85)", duration_literal(mean * 7 / 10)),
+    }
+}
+
+/// Returns a duration as a Starlark string, such as `"1s 500ms"`.
+fn duration_literal(duration: Duration) -> String {
+    literal(&format_duration(duration).to_string().into())
 }

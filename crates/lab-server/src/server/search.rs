@@ -6,9 +6,9 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};
 use axum::response::Response;
 use rumormill_core::MAX_PEERS;
-use rumormill_trace::{Part, Pattern, PatternError, RESULTS_MAX, SearchQuery};
+use rumormill_trace::{Part, Pattern, PatternError, RESULTS_MAX, Run, SearchQuery};
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::ApiError;
@@ -43,53 +43,72 @@ pub(super) async fn search(
     Path(id): Path<String>,
     params: Result<Query<SearchParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
-    let query = query(&params?.0)?;
-    let is_pattern = query.pattern.second.is_some();
+    let query = parse_query(&params?.0)?;
     lab.work(move |lab| {
         let run = lab.history.run(lab, &id)?;
-        lab.history.answer(&run, &format!("search {query:?}"), || {
-            let found = run.search(&query);
-            let line = |event| LogLine::from(event);
-            let (events, matches): (Vec<_>, Vec<_>) = if is_pattern {
-                let pairs = found.results.iter().map(|(first, second)| (line(first), second.as_ref().map(line)));
-                (Vec::new(), pairs.collect())
-            } else {
-                (found.results.iter().map(|(event, _)| line(event)).collect(), Vec::new())
-            };
-            Ok(json!({
-                "events": events,
-                "matches": matches,
-                "more": found.more,
-                "next": found.next.map(|id| id.0.to_string()),
-                "scanned": found.scanned,
-            }))
-        })
+        lab.history.answer(&run, &format!("search {query:?}"), || Ok(results_json(&run, &query)))
     })
     .await?
 }
 
-fn query(params: &SearchParams) -> Result<SearchQuery, ApiError> {
-    let peer = |field, text| number(field, text, 0..=MAX_PEERS);
-    let event = |field, text: &Option<String>| given(text).map(|text| event_id(field, text)).transpose();
+/// Searches a recording. A pattern of two events fills `matches` with pairs, and any other query fills `events`.
+fn results_json(run: &Run, query: &SearchQuery) -> Value {
+    let found = run.search(query);
+    let mut events = Vec::new();
+    let mut matches = Vec::new();
+    for (first, second) in &found.results {
+        if query.pattern.second.is_some() {
+            matches.push((LogLine::from(first), second.as_ref().map(LogLine::from)));
+        } else {
+            events.push(LogLine::from(first));
+        }
+    }
+    json!({
+        "events": events,
+        "matches": matches,
+        "more": found.more,
+        "next": found.next.map(|id| id.0.to_string()),
+        "scanned": found.scanned,
+    })
+}
+
+fn parse_query(params: &SearchParams) -> Result<SearchQuery, ApiError> {
     let mut pattern = match given(&params.pattern) {
-        Some(text) => Pattern::parse(text).map_err(wrong)?,
-        None => Pattern::of(Part {
-            kind: given(&params.kind).map(|kind| kind_of("kind", kind)).transpose()?,
-            name: text("name", &params.name)?,
-            texts: text("text", &params.text)?.into_iter().collect(),
-            ..Part::default()
-        }),
+        Some(text) => Pattern::parse(text).map_err(invalid_pattern)?,
+        None => Pattern::of(parse_attributes(params)?),
     };
-    let (at, other) = (peer("peer", &params.peer)?, peer("other", &params.other)?);
-    (pattern.first.peer, pattern.first.other) = (pattern.first.peer.or(at), other);
+    let peer = number("peer", &params.peer, 0..=MAX_PEERS)?;
+    pattern.first.peer = pattern.first.peer.or(peer);
+    pattern.first.other = number("other", &params.other, 0..=MAX_PEERS)?;
+
     let mut query = SearchQuery::new(pattern);
-    (query.from, query.to) = (moment("from", &params.from)?, moment("to", &params.to)?);
-    (query.cause, query.after) = (event("cause", &params.cause)?, event("after", &params.after)?);
-    query.limit = number("limit", &params.limit, 1..=RESULTS_MAX)?.unwrap_or(query.limit);
+    query.from = moment("from", &params.from)?;
+    query.to = moment("to", &params.to)?;
+    if let Some(cause) = given(&params.cause) {
+        query.cause = Some(event_id("cause", cause)?);
+    }
+    if let Some(after) = given(&params.after) {
+        query.after = Some(event_id("after", after)?);
+    }
+    if let Some(limit) = number("limit", &params.limit, 1..=RESULTS_MAX)? {
+        query.limit = limit;
+    }
     Ok(query)
 }
 
-fn text(field: &str, text: &Option<String>) -> Result<Option<String>, ApiError> {
+/// Parses the attributes of a single event, for a query without a pattern.
+fn parse_attributes(params: &SearchParams) -> Result<Part, ApiError> {
+    let kind = match given(&params.kind) {
+        Some(kind) => Some(kind_of("kind", kind)?),
+        None => None,
+    };
+    let name = bounded_text("name", &params.name)?;
+    let texts = bounded_text("text", &params.text)?.into_iter().collect();
+    Ok(Part { kind, name, texts, ..Part::default() })
+}
+
+/// Returns the text of a parameter, if it is given. Fails if it has more than [`TEXT_BYTES_MAX`] bytes.
+fn bounded_text(field: &str, text: &Option<String>) -> Result<Option<String>, ApiError> {
     let Some(text) = given(text) else { return Ok(None) };
     if text.len() > TEXT_BYTES_MAX {
         return Err(ApiError::bad(format!("{field}: longer than {TEXT_BYTES_MAX} bytes")));
@@ -97,7 +116,7 @@ fn text(field: &str, text: &Option<String>) -> Result<Option<String>, ApiError> 
     Ok(Some(text.to_owned()))
 }
 
-fn wrong(error: PatternError) -> ApiError {
+fn invalid_pattern(error: PatternError) -> ApiError {
     let problem = Problem { column: Some(error.column), ..Problem::field("pattern", error.why) };
     ApiError::from(problem).next(format!("for example: {}", PatternError::example()))
 }

@@ -18,7 +18,7 @@ use rumormill_experiment::{Problem, Problems};
 use rumormill_net::cluster::{Cluster, ClusterError, Watchdog, slurm};
 use serde::{Deserialize, Serialize};
 
-use super::{EXTENSION, Job, JobEvent, Results, Shard, images, problem};
+use super::{Bundle, EXTENSION, Job, JobEvent, Results, Shard, images, problem};
 use crate::Workbench;
 
 const FILE: &str = "job.json";
@@ -31,8 +31,12 @@ const NO_FOLDER: u32 = 75;
 const POLL_EVERY: Duration = Duration::from_millis(200);
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 
-/// The minimum and maximum interval between polls of Slurm's controller. The interval grows as the job ages.
-const SLURM_POLL_INTERVAL: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
+/// The bounds of the interval between polls of Slurm's controller. Between them, it is a tenth of the time waited.
+const SLURM_POLL_MIN: Duration = Duration::from_secs(1);
+const SLURM_POLL_MAX: Duration = Duration::from_secs(30);
+
+/// The number of bytes that are shown of a shard's log.
+const LOG_TAIL_BYTES: usize = 2_000;
 
 /// A Slurm job array and its folder on the shared file system.
 #[derive(Debug, Serialize, Deserialize)]
@@ -41,6 +45,7 @@ pub struct Array {
     folder: PathBuf,
     job: Job,
     cluster: Cluster,
+    /// Slurm's id of the last submission.
     id: Option<String>,
 }
 
@@ -64,22 +69,28 @@ impl Workbench {
     /// When the files cannot be read or written.
     pub fn create_array(&self, job: &Job, cluster: &Cluster, parent: &Path) -> Result<Array, Problems> {
         let (job, bundle) = self.bundle_of(job, None)?;
-        let create = || {
-            fs::create_dir_all(parent)?;
-            images::export_to(&parent.join(IMAGES), &job.images)?;
-            let folder = rumormill_fs::temporary::folder_in(parent, &format!("{}-", job.name()))?;
-            fs::create_dir(folder.path().join("shards"))?;
-            bundle.unpack(&folder.path().join("files"))?;
-            // A rebuild replaces the executable with a new file, so a hard link preserves the current build.
-            let program = folder.path().join(PROGRAM);
-            fs::hard_link(&self.peer.binary, &program).or_else(|_| fs::copy(&self.peer.binary, &program).map(drop))?;
-            let folder = rumormill_fs::temporary::publish(folder, |folder| Ok(folder.keep()))?;
-            io::Result::Ok(parent.join(folder.file_name().unwrap_or_default()))
-        };
-        let folder =
-            create().map_err(|error| problem(format!("cannot create a job in {}: {error}", parent.display())))?;
+        let folder = self
+            .create_folder(&job, &bundle, parent)
+            .map_err(|error| problem(format!("cannot create a job in {}: {error}", parent.display())))?;
         let array = Array { folder, job, cluster: cluster.clone(), id: None };
-        array.save().map(|()| array)
+        array.save()?;
+        Ok(array)
+    }
+
+    /// Creates a folder in `parent` with the job's files and this executable, and returns its path.
+    fn create_folder(&self, job: &Job, bundle: &Bundle, parent: &Path) -> io::Result<PathBuf> {
+        fs::create_dir_all(parent)?;
+        images::export_to(&parent.join(IMAGES), &job.images)?;
+        let folder = rumormill_fs::temporary::folder_in(parent, &format!("{}-", job.name()))?;
+        fs::create_dir(folder.path().join("shards"))?;
+        bundle.unpack(&folder.path().join("files"))?;
+        // A rebuild replaces the executable with a new file, so a hard link preserves the current build.
+        let program = folder.path().join(PROGRAM);
+        if fs::hard_link(&self.peer.binary, &program).is_err() {
+            fs::copy(&self.peer.binary, &program)?;
+        }
+        let folder = rumormill_fs::temporary::publish(folder, |folder| Ok(folder.keep()))?;
+        Ok(parent.join(folder.file_name().unwrap_or_default()))
     }
 
     /// Runs one task of a job array, unless its result file already exists.
@@ -88,24 +99,61 @@ impl Workbench {
     /// When the shard cannot run, or its result cannot be written.
     pub fn run_array_task(&self, folder: &Path, number: u32) -> Result<(), Problems> {
         let array = Array::open(folder)?;
-        let (result, progress) = (array.shard_file(number, EXTENSION), Mutex::new((0_u64, Instant::now())));
+        let result = array.shard_file(number, EXTENSION);
+        let progress = Mutex::new(ProgressFile::new(array.shard_file(number, "progress")));
         if Shard::read(&result).is_ok() {
             return Ok(());
         }
         array.job.select_python(array.cluster.remote_python.as_deref())?;
         images::import_from(&folder.join("..").join(IMAGES), &array.job.images).map_err(problem)?;
-        let count = || {
-            let Ok(mut progress) = progress.lock() else { return };
-            progress.0 += 1;
-            if progress.1.elapsed() > PROGRESS_EVERY {
-                progress.1 = Instant::now();
-                let _ = fs::write(array.shard_file(number, "progress"), progress.0.to_string());
-            }
-        };
-        let (threads, files) = (array.cluster.cpus.unwrap_or(1), array.files());
-        let shard = self.run_shard(&array.job, number, Some(&files), threads, &count, &AtomicBool::new(false))?;
-        shard.map_or(Ok(()), |shard| shard.write(&result))
+        let threads = array.cluster.cpus.unwrap_or(1);
+        let never_cancelled = AtomicBool::new(false);
+        let shard = self.run_shard(
+            &array.job,
+            number,
+            Some(&array.files()),
+            threads,
+            &|| ProgressFile::count_run(&progress),
+            &never_cancelled,
+        )?;
+        match shard {
+            Some(shard) => shard.write(&result),
+            None => Ok(()),
+        }
     }
+}
+
+/// The file in which a task tells the submitter how many runs it has completed.
+struct ProgressFile {
+    path: PathBuf,
+    runs: u64,
+    written_at: Instant,
+}
+
+impl ProgressFile {
+    fn new(path: PathBuf) -> Self {
+        Self { path, runs: 0, written_at: Instant::now() }
+    }
+
+    /// Counts one run, and writes the file if that is due. An error only leaves the submitter's progress bar behind.
+    fn count_run(file: &Mutex<Self>) {
+        let Ok(mut file) = file.lock() else { return };
+        file.runs += 1;
+        if file.written_at.elapsed() > PROGRESS_EVERY {
+            file.written_at = Instant::now();
+            let _ = fs::write(&file.path, file.runs.to_string());
+        }
+    }
+}
+
+fn not_a_job(folder: &Path, why: impl std::fmt::Display) -> Problem {
+    Problem::new(format!("{} is not a job's folder: {FILE}: {why}", folder.display()))
+        .next("name the folder that --detach printed")
+}
+
+/// Quotes a word for `/bin/sh`.
+fn quoted(word: &str) -> String {
+    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 impl Array {
@@ -114,22 +162,23 @@ impl Array {
     /// # Errors
     /// When the folder does not contain a job, or a different build created it.
     pub fn open(folder: &Path) -> Result<Self, Problems> {
-        let invalid = |why: &dyn std::fmt::Display| {
-            Problem::new(format!("{} is not a job's folder: {FILE}: {why}", folder.display()))
-                .next("name the folder that --detach printed")
-        };
-        let text = fs::read(folder.join(FILE)).map_err(|error| invalid(&error))?;
-        let document: serde_json::Value = serde_json::from_slice(&text).map_err(|error| invalid(&error))?;
-        let (theirs, ours) = (document["job"]["build"].as_str(), rumormill_net::cluster::build().map_err(problem)?);
-        if let Some(theirs) = theirs.filter(|theirs| *theirs != ours) {
+        let text = fs::read(folder.join(FILE)).map_err(|error| not_a_job(folder, error))?;
+        // The build is compared first, because another build's file may not fit this program's types.
+        let document: serde_json::Value = serde_json::from_slice(&text).map_err(|error| not_a_job(folder, error))?;
+        let ours = rumormill_net::cluster::build().map_err(problem)?;
+        if let Some(theirs) = document["job"]["build"].as_str()
+            && theirs != ours
+        {
             let message = format!("the job is of a different build ({theirs}) than this program ({ours})");
             return Err(Problem::new(message).next(format!("use its own: {}", folder.join(PROGRAM).display())).into());
         }
-        Ok(Self { folder: folder.into(), ..serde_json::from_value(document).map_err(|error| invalid(&error))? })
+        let array = serde_json::from_value(document).map_err(|error| not_a_job(folder, error))?;
+        Ok(Self { folder: folder.into(), ..array })
     }
 
     fn save(&self) -> Result<(), Problems> {
-        let (path, text) = (self.folder.join(FILE), serde_json::to_vec_pretty(self).map_err(problem)?);
+        let path = self.folder.join(FILE);
+        let text = serde_json::to_vec_pretty(self).map_err(problem)?;
         rumormill_fs::replace(&path, text).map_err(|error| problem(format!("cannot write {}: {error}", path.display())))
     }
 
@@ -166,7 +215,11 @@ impl Array {
     /// Returns the `scancel` command for the last submission, addressed to the cluster that accepted it.
     #[must_use]
     pub fn cancel_command(&self) -> Vec<String> {
-        ["scancel".into()].into_iter().chain(self.id.iter().flat_map(|id| slurm::cancel_arguments(id))).collect()
+        let mut command = vec!["scancel".into()];
+        if let Some(id) = &self.id {
+            command.extend(slurm::cancel_arguments(id));
+        }
+        command
     }
 
     fn shard_file(&self, number: u32, extension: &str) -> PathBuf {
@@ -176,16 +229,21 @@ impl Array {
     /// Whether any shard has written its result. Conservatively true if the folder cannot be listed.
     #[must_use]
     pub fn has_results(&self) -> bool {
-        let is_result = |entry: fs::DirEntry| entry.path().extension().is_some_and(|it| it == EXTENSION);
-        fs::read_dir(self.folder.join("shards"))
-            .map_or(true, |mut entries| entries.any(|it| it.map_or(true, is_result)))
+        let Ok(entries) = fs::read_dir(self.folder.join("shards")) else { return true };
+        for entry in entries {
+            let Ok(entry) = entry else { return true };
+            if entry.path().extension().is_some_and(|extension| extension == EXTENSION) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Returns the tail of a shard's log.
     #[must_use]
     pub fn log(&self, number: u32) -> String {
         let log = fs::read(self.shard_file(number, "log")).unwrap_or_default();
-        String::from_utf8_lossy(&log[log.len().saturating_sub(2_000)..]).trim().into()
+        String::from_utf8_lossy(&log[log.len().saturating_sub(LOG_TAIL_BYTES)..]).trim().into()
     }
 
     /// Submits `shards`. Unless disarmed, the returned watchdog cancels them on drop or when this process dies.
@@ -193,9 +251,11 @@ impl Array {
     /// # Errors
     /// When Slurm rejects the submission.
     pub fn submit(&mut self, shards: &[u32]) -> Result<Watchdog, Problems> {
-        let quoted = |text: &str| format!("'{}'", text.replace('\'', r"'\''"));
         let folder = quoted(&std::path::absolute(&self.folder).map_err(problem)?.to_string_lossy());
-        let program = self.cluster.remote_binary.as_deref().map_or(format!("./{PROGRAM}"), quoted);
+        let program = match &self.cluster.remote_binary {
+            Some(binary) => quoted(binary),
+            None => format!("./{PROGRAM}"),
+        };
         let script = format!(
             "#!/bin/sh\ncd {folder} && [ -f {FILE} ] || exit {NO_FOLDER}\n\
              exec {program} shard . \"$SLURM_ARRAY_TASK_ID\" >>\"shards/$SLURM_ARRAY_TASK_ID.log\" 2>&1\n"
@@ -205,15 +265,19 @@ impl Array {
         self.id = Some(id);
         let cancel = self.cancel_command();
         let watchdog = Watchdog::new(&cancel.iter().map(String::as_str).collect::<Vec<_>>()).map_err(problem)?;
-        self.save().map(|()| watchdog)
+        self.save()?;
+        Ok(watchdog)
     }
 
     /// Cancels the remaining tasks.
     pub fn cancel(&self) {
-        self.id.iter().for_each(|id| slurm::cancel(id));
+        if let Some(id) = &self.id {
+            slurm::cancel(id);
+        }
     }
 
-    /// Loads new results from the folder. A corrupt result counts as missing.
+    /// Loads new results from the folder. A corrupt result counts as missing. It is reported once, and its number is
+    /// added to `damaged`.
     fn collect(&self, results: &mut Results, damaged: &mut BTreeSet<u32>, watch: &dyn Fn(JobEvent<'_>)) {
         // Listing the folder also refreshes the cache of a network file system.
         let entries = fs::read_dir(self.folder.join("shards")).into_iter().flatten().flatten();
@@ -229,6 +293,12 @@ impl Array {
         }
     }
 
+    /// Returns the number of runs that a shard's [`ProgressFile`] reports, or 0 if there is none.
+    fn runs_of(&self, number: u32) -> u64 {
+        let text = fs::read_to_string(self.shard_file(number, "progress")).unwrap_or_default();
+        text.parse().unwrap_or(0)
+    }
+
     /// Collects results until all have arrived or the array has ended. Keeps waiting if Slurm's controller is down.
     ///
     /// # Errors
@@ -239,8 +309,11 @@ impl Array {
         watch: &dyn Fn(JobEvent<'_>),
         cancel: &AtomicBool,
     ) -> Result<Followed, Problems> {
-        let (began, mut damaged, mut was_inactive) = (Instant::now(), BTreeSet::new(), false);
-        let (mut next_slurm_poll, mut next_progress, mut is_down, mut reasons) = (began, began, false, BTreeSet::new());
+        let began = Instant::now();
+        let mut next_slurm_poll = began;
+        let mut next_progress = began;
+        let mut damaged = BTreeSet::new();
+        let mut poller = SlurmPoller::default();
         loop {
             self.collect(results, &mut damaged, watch);
             if results.missing().is_empty() {
@@ -251,32 +324,62 @@ impl Array {
             }
             if Instant::now() >= next_progress {
                 next_progress = Instant::now() + PROGRESS_EVERY;
-                let runs = |number| fs::read_to_string(self.shard_file(number, "progress")).ok()?.parse().ok();
-                watch(JobEvent::Progress(results.progress(|number| runs(number).unwrap_or(0))));
+                watch(JobEvent::Progress(results.progress(|number| self.runs_of(number))));
             }
             if Instant::now() >= next_slurm_poll {
-                match self.id.as_deref().map(slurm::state).transpose().map(Option::unwrap_or_default) {
-                    Ok(state) if state.exit_codes.contains(&NO_FOLDER) => return Ok(Followed::NotShared),
-                    Ok(slurm::ArrayState { stuck: Some(why), .. }) => return Err(problem(why)),
-                    // The last results may take a moment to become visible, so wait for two inactive polls in a row.
-                    Ok(state) if !state.is_active && was_inactive => return Ok(Followed::Ended),
-                    Ok(state) => {
-                        (is_down, was_inactive) = (false, !state.is_active);
-                        if let Some(reason) = state.pending.filter(|reason| reasons.insert(reason.clone())) {
-                            watch(JobEvent::Note(&format!("the job is pending: {reason}")));
-                        }
-                    }
-                    Err(error @ ClusterError::Missing { .. }) => return Err(problem(error)),
-                    Err(_) if is_down => {}
-                    Err(error) => {
-                        is_down = true;
-                        watch(JobEvent::Outage(&error.to_string()));
-                    }
+                if let Some(end) = poller.poll(self.id.as_deref(), watch)? {
+                    return Ok(end);
                 }
-                next_slurm_poll =
-                    Instant::now() + (began.elapsed() / 10).clamp(SLURM_POLL_INTERVAL.0, SLURM_POLL_INTERVAL.1);
+                next_slurm_poll = Instant::now() + (began.elapsed() / 10).clamp(SLURM_POLL_MIN, SLURM_POLL_MAX);
             }
             std::thread::sleep(POLL_EVERY);
         }
+    }
+}
+
+/// Asks Slurm's controller about an array, and remembers earlier answers so that nothing is reported twice.
+#[derive(Default)]
+struct SlurmPoller {
+    /// Whether the last answer listed no pending or running task.
+    was_inactive: bool,
+    /// Whether the controller has failed to answer the last poll.
+    is_down: bool,
+    /// The reasons for which the job has been pending.
+    pending_reasons: BTreeSet<String>,
+}
+
+impl SlurmPoller {
+    /// Polls the array with this id, and returns how it has ended, if it has. One that was never submitted is inactive.
+    fn poll(&mut self, id: Option<&str>, watch: &dyn Fn(JobEvent<'_>)) -> Result<Option<Followed>, Problems> {
+        let state = match id.map(slurm::state) {
+            None => slurm::ArrayState::default(),
+            Some(Ok(state)) => state,
+            Some(Err(error @ ClusterError::Missing { .. })) => return Err(problem(error)),
+            Some(Err(error)) => {
+                if !self.is_down {
+                    self.is_down = true;
+                    watch(JobEvent::Outage(&error.to_string()));
+                }
+                return Ok(None);
+            }
+        };
+        if state.exit_codes.contains(&NO_FOLDER) {
+            return Ok(Some(Followed::NotShared));
+        }
+        if let Some(why) = state.stuck {
+            return Err(problem(why));
+        }
+        // The last results may take a moment to become visible, so wait for two inactive polls in a row.
+        if !state.is_active && self.was_inactive {
+            return Ok(Some(Followed::Ended));
+        }
+        self.is_down = false;
+        self.was_inactive = !state.is_active;
+        if let Some(reason) = state.pending
+            && self.pending_reasons.insert(reason.clone())
+        {
+            watch(JobEvent::Note(&format!("the job is pending: {reason}")));
+        }
+        Ok(None)
     }
 }

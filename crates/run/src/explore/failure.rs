@@ -1,4 +1,4 @@
-//! A failure that a search has shrunk and saved, and its one screen.
+//! A failure that a search has shrunk and saved, and its report, which fits on one screen.
 
 use std::path::PathBuf;
 
@@ -10,8 +10,9 @@ use rumormill_trace::Violation;
 use serde::Serialize;
 
 use super::Size;
+use super::prepared::NO_FAULT;
 
-/// The lines of a screen that say what to type next, with the empty one before them.
+/// The number of lines that a screen leaves for the commands to type next, including the empty line before them.
 const COMMAND_LINES: usize = 7;
 
 /// A failing seed and its shrunk counterexample.
@@ -24,7 +25,7 @@ pub struct Failure {
     pub name: String,
     /// The failure in one plain sentence.
     pub headline: String,
-    /// That sentence, the events that matter and the cause, as lines.
+    /// The lines of the report: the headline, the events that matter, and the cause.
     pub screen: Vec<String>,
     /// The outcome of the run.
     pub outcome: Outcome,
@@ -34,7 +35,7 @@ pub struct Failure {
     pub error: Option<String>,
     /// If the failure was found by branching from a passing run, the time of the branch point in seconds.
     pub branched_at_s: Option<f64>,
-    /// If it was found in the [`Table`](crate::Table), the fault of its row.
+    /// If the failure was found in the [`Table`](crate::Table), the fault of its row.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub row: Option<String>,
     /// The experiment file of the shrunk run.
@@ -43,7 +44,7 @@ pub struct Failure {
     pub peers: u32,
     /// The number of entries in its plan: faults, recoveries and operations.
     pub faults: usize,
-    /// Its faults and its operations, counted apart.
+    /// The numbers of faults and of operations in the shrunk run.
     pub tally: Tally,
     /// The size of the failing run before shrinking.
     pub was: Size,
@@ -69,7 +70,8 @@ pub struct Failure {
     pub test: String,
 }
 
-/// Formats a failing run for one screen, but for what to type next. `remark` follows its first sentence.
+/// Formats a failing run for one screen, without the commands to type next. `remark` follows the headline if it fits
+/// on that line, and otherwise the time of the violation.
 #[must_use]
 pub fn screen(
     explanation: &Explanation,
@@ -77,38 +79,65 @@ pub fn screen(
     error: Option<&str>,
     remark: &str,
 ) -> Vec<String> {
-    let text = violation.map(|it| explanation.names.in_violation(it.text.trim()));
-    let text = text.as_deref().or(error).unwrap_or_default();
-    // The headline may already have the first line.
-    let (first, rest) = text.split_once('\n').unwrap_or((text, ""));
-    let is_told =
-        explanation.headline.contains(first.split(". Its ").next().unwrap_or(first).trim_end_matches([':', '.']));
-    let sentence = format!("FAILED: {}", explanation.headline);
-    let has_room = violation.is_none() || sentence.chars().count() + remark.chars().count() <= WIDTH;
-    let (remark, late_remark) = if has_room { (remark, "") } else { ("", remark) };
-    let violates = |it: &Violation| {
-        let time = it.event.map_or("the end".into(), |_| format!("{:.3} s", it.at_s));
-        format!("At {time}{late_remark}, {} was violated", label(&it.property))
+    let text = match violation {
+        Some(violation) => explanation.names.in_violation(violation.text.trim()),
+        None => error.unwrap_or_default().into(),
     };
-    let text = match violation.map(violates) {
-        Some(violates) if is_told => {
-            format!("{violates}.{}\n{rest}", first.find(" Its ").map_or("", |at| &first[at..]))
+    let (first_line, rest) = text.split_once('\n').unwrap_or((&text, ""));
+    let is_in_headline = explanation.headline.contains(first_sentence(first_line));
+
+    let mut headline = format!("FAILED: {}", explanation.headline);
+    let mut remark_after_time = "";
+    if violation.is_none() || headline.chars().count() + remark.chars().count() <= WIDTH {
+        headline += remark;
+    } else {
+        remark_after_time = remark;
+    }
+
+    let details = match violation {
+        Some(violation) if is_in_headline => {
+            let later_sentences = first_line.find(" Its ").map_or("", |start| &first_line[start..]);
+            format!("{}.{later_sentences}\n{rest}", when_violated(violation, remark_after_time))
         }
-        Some(violates) => format!("{violates}: {text}"),
-        None => if is_told { rest } else { text }.into(),
+        Some(violation) => format!("{}: {text}", when_violated(violation, remark_after_time)),
+        None if is_in_headline => rest.into(),
+        None => text.clone(),
     };
-    explanation.screen(&(sentence + remark), &text, SCREEN_LINES - COMMAND_LINES)
+    explanation.screen(&headline, &details, SCREEN_LINES - COMMAND_LINES)
 }
 
-/// Returns the host of the cause, or else of the violation, or else the first.
+/// Returns the part of a message's first line that a headline repeats. A sentence such as "Its last lines: .." is not
+/// part of it.
+fn first_sentence(line: &str) -> &str {
+    let sentence = line.split(". Its ").next().unwrap_or(line);
+    sentence.trim_end_matches([':', '.'])
+}
+
+fn when_violated(violation: &Violation, remark: &str) -> String {
+    let time = match violation.event {
+        Some(_) => format!("{:.3} s", violation.at_s),
+        None => "the end".into(),
+    };
+    format!("At {time}{remark}, {} was violated", label(&violation.property))
+}
+
+/// Returns the host that is most worth a look: that of the violation, or else that of the first essential event, or
+/// else the first host.
 #[must_use]
 pub fn suspect(explanation: &Explanation, violation: Option<&Violation>) -> Option<String> {
     let names = &explanation.names;
-    let is_host = |who: &&String| names.iter().any(|(_, name)| name == *who);
-    let mut essential = explanation.events.iter().filter(|event| event.rank == 0 && !event.text.starts_with('#'));
-    let of_event = || essential.find_map(|event| Some(&event.who).filter(is_host)).cloned();
-    let of_violation = violation.and_then(|violation| names.get(violation.peer)).map(String::from);
-    of_violation.or_else(of_event).or_else(|| names.get(1_u32).map(String::from))
+    if let Some(violation) = violation
+        && let Some(host) = names.get(violation.peer)
+    {
+        return Some(host.into());
+    }
+    for event in &explanation.events {
+        let is_essential = event.rank == 0 && !event.text.starts_with('#');
+        if is_essential && names.iter().any(|(_, name)| name == event.who) {
+            return Some(event.who.clone());
+        }
+    }
+    names.get(1_u32).map(String::from)
 }
 
 impl Failure {
@@ -118,7 +147,7 @@ impl Failure {
         let tally = Tally::of(&found.settings.plan);
         let violation = found.report.violations.first().map(crate::checks::recorded);
         let remark = match row.as_deref() {
-            Some("none") => " (without any fault)".into(),
+            Some(NO_FAULT) => " (without any fault)".into(),
             Some(fault) => format!(" (in the row `{fault}`)"),
             None => format!(" (seed {}; {})", found.settings.seed, found.shrinking()),
         };

@@ -12,7 +12,7 @@ use rumormill_sim::search::{Case, Counterexample, Opening, Search, Subject};
 use super::SearchRequest;
 use super::progress::Unshrunk;
 use crate::found_by::FoundBy;
-use crate::order::{check_mode, complete_plan};
+use crate::order::{check_mode, complete_plan, is_exception};
 use crate::saved::{Run, ending_of, save};
 use crate::variants::Variants;
 use crate::{Mode, Order, Resolved, Runnable, Services, Workbench};
@@ -74,12 +74,7 @@ impl Workbench {
     }
 }
 
-/// Whether a list of checks only names exceptions, which are taken away from the experiment's own list.
-pub(crate) fn is_exception(check: &[String]) -> bool {
-    check.first().is_some_and(|name| name.starts_with(crate::checks::EXCEPT))
-}
-
-/// Returns the checks of a search: the user's list, or else the experiment's `explore_check` with the user's exceptions.
+/// Returns the checks of a search: the user's list, or else the file's `explore_check` with the user's exceptions.
 fn checks_of_search(experiment: &Experiment, order: &Order) -> Option<Vec<String>> {
     if let Some(chosen) = &order.check
         && !is_exception(chosen)

@@ -8,9 +8,9 @@ use rumormill_sim::search::Round;
 use serde_json::Value;
 
 use super::{Task, Verified};
-use crate::explore::{Prepared, is_exception};
+use crate::explore::Prepared;
 use crate::found_by::FoundBy;
-use crate::order::complete_plan;
+use crate::order::{complete_plan, is_exception};
 use crate::registry::{INHERITED, MUTANT};
 use crate::{Order, Resolved, SearchRequest, Workbench};
 
