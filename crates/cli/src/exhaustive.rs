@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use rumormill_run::{Exhausted, Order, Search, Workbench, available_memory_bytes};
+use rumormill_run::{Exhausted, SearchRequest, Workbench, available_memory_bytes};
 use rumormill_sim::search::{Budgets, Exhaustive, Progress, TIME_BUDGET, Verdict};
 use serde_json::json;
 
@@ -102,18 +102,17 @@ impl ExhaustiveArgs {
     pub(crate) fn run(
         &self,
         workbench: &Workbench,
-        order: &Order,
-        (search, time_budget): (&Search<'_>, Option<Duration>),
+        request: &SearchRequest,
         json: JsonArgs,
         shows_steps: bool,
     ) -> CommandResult {
         let interrupt = Interrupt::listen();
         // A check of given budgets runs until it is done. Any other needs a time at which to stop raising them.
         let default_time = if self.budgets.is_some() { None } else { Some(TIME_BUDGET) };
-        let bar = CheckBar::new(time_budget.or(default_time));
+        let bar = CheckBar::new(request.time_budget.or(default_time));
         let progress = |progress: Progress<'_>| bar.show(progress);
         let result =
-            workbench.exhaust(order, (search, time_budget), |check| self.configure(check), progress, interrupt.flag());
+            workbench.exhaust(request, |check| self.configure(check), progress, interrupt.flag());
         bar.clear();
         let Exhausted { mut verdict, saved, unsaved, .. } = result?;
         if json.json {

@@ -48,11 +48,11 @@ pub(crate) fn long_option_name(word: &str) -> Option<&str> {
 
 /// Returns the value of `--experiments` among the unparsed `words`, or its default.
 fn experiments_folder<'a>(words: &[&'a str]) -> &'a str {
-    for pair in words.windows(2) {
-        if pair[0] == "--experiments" {
-            return pair[1];
+    for (index, word) in words.iter().enumerate() {
+        if let Some(folder) = word.strip_prefix("--experiments=") {
+            return folder;
         }
-        if let Some(folder) = pair[0].strip_prefix("--experiments=") {
+        if *word == "--experiments" && let Some(folder) = words.get(index + 1) {
             return folder;
         }
     }

@@ -239,7 +239,7 @@ fn run_shard(job: &Job, number: u32, threads: u32, report: &ReportArgs, workbenc
         let done = runs.fetch_add(1, Ordering::Relaxed) + 1;
         show_progress(&bar, job, done, job.runs() / u64::from(job.shards()));
     };
-    let shard = workbench.run_shard(job, number, threads, progress, interrupt.flag());
+    let shard = workbench.run_shard(job, number, None, threads, &progress, interrupt.flag());
     bar.clear();
     let Some(shard) = shard? else { return Ok(Exit::Interrupted) };
     let file = PathBuf::from(format!("{}-{number}-of-{}.{EXTENSION}", job.name(), job.shards()));
@@ -397,8 +397,8 @@ impl<'a> Coordinator<'a> {
         let Self { workbench, report, results, interrupt, bar, budget } = self;
         let is_incomplete = !results.missing().is_empty();
         let title = &results.job().name();
-        let progress = |step| search_report::show_shrinking(&bar, step);
-        let merged = workbench.merge_within(results, copy, &report.failures, budget.left(), progress, interrupt.flag());
+        let progress = |step: rumormill_run::Step<'_>| search_report::show_shrinking(&bar, step);
+        let merged = workbench.merge(results, copy, &report.failures, budget.left(), progress, interrupt.flag());
         bar.clear();
         let merged = match merged {
             Ok(merged) => merged,
