@@ -3,28 +3,41 @@
 //! The director affects a run only by adding concrete faults (fixed time, fixed peers) to the timeline. Those faults
 //! therefore reproduce the run without a director, and they are what gets recorded, shrunk and replayed.
 //!
-//! A protocol's seed has only the faults of its `swarm`, so a better search leaves its digest unchanged. Branches, and the
-//! seeds of servers, also have `choices`. `readiness` holds back the plan until the hosts are ready. `final_reads` works
-//! on the texts of calls, so it serves every workload. `template` turns a test template into calls.
+//! The plain run of a protocol's seed draws its faults only from a `swarm` configuration, so improvements of the search
+//! leave its digest unchanged. Branches, and all runs of servers, draw theirs from `choices`. `readiness` holds back
+//! the plan until the hosts are ready. `final_reads` works on the texts of calls, so it serves every workload.
+//! `template` turns a test template into calls.
+//!
+//! # Glossary
+//!
+//! | Word | Meaning |
+//! |-|-|
+//! | entry | An item of a plan with its time: a fault, a recovery, a call or a wait. |
+//! | generator | An entry that produces others: a nemesis, clients, or the drivers of a template. |
+//! | signal | An action of a peer: it writes, sends, enters a state or reaches a named point. |
+//! | site, visit | A place in a server's execution, such as "before the sync of this file", and one arrival there. |
+//! | strike | A fault that hits a server during a visit. |
+//! | [turn](Turn) | A branch point: the moment from which a run draws its faults and calls from a new seed. |
+//! | [lead](Turn::lead) | The family of the first fault after a turn. |
+//! | choice | A fault with its trigger, its targets and its duration, which is drawn after a turn. |
+//! | [cue](Cue) | An event by which an entry can be timed, such as the reply to a call. |
+//! | [tie](Tie) | The time of an entry relative to a cue: "2 ms after the reply to #61". |
 
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
-use rumormill_core::Rng;
 use rumormill_core::behaviour::Behaviour;
 use rumormill_core::dynamic::{Dynamic, Hosted};
 use rumormill_core::facts::Complaint;
-use rumormill_core::plan::{Fault, FaultKind, Peers, Servers, Timed, Trigger};
-use rumormill_core::rng::mix;
+use rumormill_core::plan::{Fault, FaultKind, FinalReads, Peers, Plan, Servers, Timed};
 use rumormill_core::time::nanos;
 
 use crate::Settings;
 use crate::engine::{CheckedEngine, Engine};
 use crate::event::{Layout, Simulable};
 use crate::faults::ScheduledFault;
-use crate::steering::{Decided, RunView, Signal, one};
+use crate::steering::{Decided, MovedWait, RunView, one};
 use clients::ActiveClients;
 use final_reads::ActiveFinalReads;
 use nemesis::ActiveNemesis;
@@ -32,6 +45,7 @@ use quiet::Quiet;
 use readiness::Readiness;
 use recovery::Recovery;
 use template::{Closing, Drivers, Template};
+use when::ArmedTrigger;
 
 mod answers;
 mod choices;
@@ -49,21 +63,25 @@ mod swarm;
 mod template;
 mod ties;
 mod turns;
+mod when;
 
 pub(crate) use choices::Family;
 pub(crate) use survey::{Sample, Survey};
 pub(crate) use ties::{Cue, Follower, Heard, Pending, Tie};
 pub(crate) use turns::{Style, Turn};
 
+/// The adaptive entries of one run's plan, and what they have decided so far.
 #[derive(Clone)]
 pub(crate) struct Director {
     seed: u64,
     peers: u32,
+    /// Whether messages travel in sessions, which keep their order.
     has_sessions: bool,
+    /// The servers under test. `None` for a protocol.
     servers: Option<Servers>,
     /// The rest of the plan, until the hosts are ready.
     readiness: Option<Readiness>,
-    /// Delayed generators begin with this.
+    /// The latest turn. It is taken again when the hosts are ready, for the generators that have waited for them.
     last_turn: Turn,
     /// A turn that waits for its visit.
     next_turn: Option<Turn>,
@@ -71,28 +89,29 @@ pub(crate) struct Director {
     shared_until: Option<u64>,
     /// Faults that name a role, with their times.
     role_faults: Vec<(u64, Fault)>,
-    triggers: Vec<Armed>,
+    triggers: Vec<ArmedTrigger>,
     nemeses: Vec<ActiveNemesis>,
-    /// Set by a search that wants to go back to the run's sites.
+    /// The visits of sites, if a search wants to go back to them.
     pub(crate) survey: Option<Survey>,
     clients: Vec<ActiveClients>,
-    /// The old and the new time of each wait for the clients that a branch has brought forward.
-    earlier_waits: Vec<(u64, u64)>,
-    /// Whether it may still do so. With faults of its own, the plan may need all calls to show a recovery.
+    /// The waits for the clients that a branch has brought forward.
+    earlier_waits: Vec<MovedWait>,
+    /// Whether a branch may still end the calls early. A plan with fixed faults may need all calls to show a recovery.
     may_end_calls: bool,
     template: Option<Template>,
     drivers: Option<Drivers>,
     quiet: Quiet,
     final_reads: Option<ActiveFinalReads>,
-    /// The cues so far, and the time until which they are kept, if somebody listens.
-    heard: Option<(Heard, u64)>,
-    /// The entries of a neighbour.
+    /// The cues so far, if [`Director::listen`] has asked for them.
+    cue_log: Option<CueLog>,
+    /// The entries that this run times by their cues, if [`Director::follow`] has given it some.
     follower: Option<Follower>,
+    /// The id of the next client call.
     next_operation: u64,
     /// The states that each peer is in.
     roles: BTreeMap<u32, Vec<String>>,
-    /// The (peer, time) at which [`Trigger::BeforeSend`] last fired. Messages that the peer sends then are dropped.
-    muted: (u32, u64),
+    /// The last activation in which a trigger has fired before a send.
+    muted: Muted,
     /// The role-targeted faults that matched no peer, and the triggers that the final reads have disarmed.
     missed: Vec<Timed>,
     /// Faults that have not been added to the timeline yet.
@@ -105,35 +124,36 @@ pub(crate) struct Director {
     failure: Option<Complaint>,
 }
 
-/// A [`Fault::When`] that has not fired.
+/// A recording of a run's cues.
 #[derive(Clone)]
-struct Armed {
-    from: u64,
-    trigger: Trigger,
-    peers: Peers,
-    nth: u32,
-    remaining: u32,
-    faults: Vec<Timed>,
+struct CueLog {
+    cues: Heard,
+    /// The time at which the recording ends.
+    until: u64,
 }
 
-impl Armed {
-    fn entry(&self) -> Timed {
-        let Self { from, trigger, peers, nth, faults, .. } = self.clone();
-        Timed { at: Duration::from_nanos(from), fault: Fault::When { trigger, peers, nth, faults } }
-    }
+/// A peer and an instant. All messages that the peer sends at that instant are dropped.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+struct Muted {
+    peer: u32,
+    time: u64,
 }
 
-/// Gives two of three seeds a single victim, each service in its turn. A restart of its neighbour would hide that the
-/// neighbour never reconnects.
+/// Returns the victims of a nemesis in a run of a Compose file. Every third seed keeps `all`, and the other seeds
+/// rotate through single victims.
+///
+/// If all services restart, the run cannot show that one of them never reconnects to another.
 fn victims_of_seed(all: &Peers, seed: u64, peers: u32) -> Peers {
     let numbers = all.resolve(seed, peers);
-    match (seed - seed / 3).checked_rem(numbers.len() as u64) {
-        Some(turn) if !seed.is_multiple_of(3) => one(numbers[turn as usize]),
-        _ => all.clone(),
+    if seed.is_multiple_of(3) || numbers.is_empty() {
+        return all.clone();
     }
+    let single_victim_seeds = seed - seed / 3;
+    one(numbers[(single_victim_seeds % numbers.len() as u64) as usize])
 }
 
-fn is_own_fault(fault: &Fault) -> bool {
+/// Whether an entry is a fault that the plan spells out, and not a generator, a request or scaffolding.
+fn is_explicit_fault(fault: &Fault) -> bool {
     !fault.is_scaffolding() && !matches!(fault, Fault::Nemesis(_) | Fault::Clients(_) | Fault::Request { .. })
 }
 
@@ -143,16 +163,25 @@ pub(crate) fn start<P: Simulable, F: Layout<P>>(config: P::Config, settings: Set
     let Engine { settings, shards, .. } = &mut engine;
     let mut schedule = settings.plan.schedule();
     let readiness = Readiness::take_from(&mut schedule, settings);
-    let (adaptive, fixed): (Vec<&Timed>, _) = schedule.into_iter().partition(|timed| timed.fault.needs_director());
-    let scheduled =
-        |timed: &Timed| ScheduledFault::new(nanos(timed.at), timed.fault.clone(), settings.seed, settings.peers);
-    let timeline: Vec<_> = fixed.into_iter().map(scheduled).map(Arc::new).collect();
-    shards.iter_mut().for_each(|shard| shard.plan(&timeline));
+    let mut adaptive = Vec::new();
+    let mut timeline = Vec::new();
+    for timed in schedule {
+        if timed.fault.needs_director() {
+            adaptive.push(timed);
+        } else {
+            let scheduled = ScheduledFault::new(nanos(timed.at), timed.fault.clone(), settings.seed, settings.peers);
+            timeline.push(Arc::new(scheduled));
+        }
+    }
+    for shard in shards.iter_mut() {
+        shard.plan(&timeline);
+    }
     if !adaptive.is_empty() || readiness.is_some() {
         let [shard] = &mut shards[..] else { panic!("a run with a director has one shard") };
         let servers = P::tested_servers(&shard.config);
-        shard.director =
-            Some(Box::new(Director::new(settings, &adaptive, readiness, shard.sessions.is_some(), servers)));
+        let director = Director::new(settings, &adaptive, readiness, shard.sessions.is_some(), servers);
+        shard.director = Some(Box::new(director));
+        // The empty call schedules the director's first decisions and its first wake-up.
         shard.direct(|_, _| {});
     }
     engine
@@ -181,48 +210,59 @@ impl Director {
         Self::instruct(run, change);
     }
 
-    /// Makes a new run keep its cues, up to the last entry of its plan.
+    /// Makes a new run record its cues, up to the last entry of its plan.
     pub(crate) fn listen(run: &mut CheckedEngine, settings: &Settings) {
         let entries = settings.plan.faults.iter().filter(|timed| !timed.fault.is_scaffolding());
         let until = entries.map(|timed| nanos(timed.at)).max().unwrap_or(0);
-        Self::install(run, |director| director.heard = Some((Vec::new(), until)));
+        Self::install(run, |director| director.cue_log = Some(CueLog { cues: Vec::new(), until }));
     }
 
+    /// Ends the recording that [`Director::listen`] has begun, and returns its cues.
     pub(crate) fn take_heard(run: &mut CheckedEngine) -> Heard {
-        Self::instruct(run, |director| director.heard.take()).flatten().unwrap_or_default().0
+        match Self::instruct(run, |director| director.cue_log.take()) {
+            Some(Some(log)) => log.cues,
+            _ => Vec::new(),
+        }
     }
 
-    /// Gives a new run entries that follow their events.
+    /// Gives a new run entries that are timed by their cues. The final reads wait for the last of them.
     pub(crate) fn follow(run: &mut CheckedEngine, follower: Follower) {
         Self::install(run, |director| {
             director.follower = Some(follower);
-            director.final_reads.iter_mut().for_each(|reads| reads.is_postponed = true);
+            if let Some(final_reads) = &mut director.final_reads {
+                final_reads.is_postponed = true;
+            }
         });
     }
 
-    /// Whether some of those entries have followed an event of which this run has had nothing like.
+    /// Whether an entry from [`Director::follow`] is tied to a cue for which this run has had no similar event.
     pub(crate) fn misses_cues(run: &CheckedEngine) -> bool {
-        Self::of(run).and_then(|director| director.follower.as_ref()).is_some_and(|it| !it.missing.is_empty())
+        let Some(director) = Self::of(run) else { return false };
+        director.follower.as_ref().is_some_and(Follower::misses_cues)
     }
 
-    fn listens(&self, time: u64) -> bool {
-        self.heard.as_ref().is_some_and(|(_, until)| time <= *until)
-            || self.follower.as_ref().is_some_and(|follower| follower.due().is_some() || !follower.missing.is_empty())
+    /// Whether the log or the follower has a use for a cue at this time.
+    fn wants_cues(&self, time: u64) -> bool {
+        self.cue_log.as_ref().is_some_and(|log| time <= log.until)
+            || self.follower.as_ref().is_some_and(|follower| follower.due().is_some() || follower.misses_cues())
     }
 
-    fn hear(&mut self, time: u64, cue: impl FnOnce() -> Option<Cue>) {
-        let Some(cue) = self.listens(time).then(cue).flatten() else { return };
-        self.follower.iter_mut().for_each(|follower| follower.hear(time, &cue));
-        if let Some((heard, _)) = &mut self.heard {
-            heard.push((time, cue));
+    /// Passes a cue to the follower and the log. Cues allocate, so callers first ask [`Director::wants_cues`].
+    fn on_cue(&mut self, time: u64, cue: Cue) {
+        if let Some(follower) = &mut self.follower {
+            follower.on_cue(time, &cue);
+        }
+        if let Some(log) = &mut self.cue_log {
+            log.cues.push((time, cue));
         }
     }
 
     /// Returns the follower, unless the plan still waits for its hosts.
     fn active_follower(&self) -> Option<&Follower> {
-        self.follower.as_ref().filter(|_| self.readiness.is_none())
+        if self.readiness.is_some() { None } else { self.follower.as_ref() }
     }
 
+    /// Creates a director for the adaptive entries `faults`.
     fn new(
         settings: &Settings,
         faults: &[&Timed],
@@ -231,11 +271,14 @@ impl Director {
         servers: Option<Servers>,
     ) -> Self {
         let Settings { seed, peers, ref plan, .. } = *settings;
-        let template = servers.as_ref().and_then(|servers| Some(Template::choose(servers.commands.as_ref()?, seed)));
-        if let Some(readiness) = &mut readiness {
-            readiness.awaits_setup = servers.as_ref().is_some_and(|servers| servers.awaits_setup);
-            readiness.is_compose_file = servers.as_ref().is_some_and(|servers| servers.is_compose_file);
-            readiness.first = template.as_ref().and_then(Template::first);
+        let commands = servers.as_ref().and_then(|servers| servers.commands.as_ref());
+        let template = commands.map(|commands| Template::choose(commands, seed));
+        if let Some(readiness) = &mut readiness
+            && let Some(servers) = &servers
+        {
+            readiness.awaits_setup = servers.awaits_setup;
+            readiness.is_compose_file = servers.is_compose_file;
+            readiness.first_command = template.as_ref().and_then(Template::first_command);
         }
         let mut director = Self {
             seed,
@@ -252,16 +295,16 @@ impl Director {
             survey: None,
             clients: Vec::new(),
             earlier_waits: Vec::new(),
-            may_end_calls: !plan.faults.iter().any(|timed| is_own_fault(&timed.fault)),
+            may_end_calls: !plan.faults.iter().any(|timed| is_explicit_fault(&timed.fault)),
             template,
             drivers: None,
             quiet: Quiet::default(),
             final_reads: None,
-            heard: None,
+            cue_log: None,
             follower: None,
             next_operation: 1,
             roles: BTreeMap::new(),
-            muted: (0, 0),
+            muted: Muted::default(),
             missed: Vec::new(),
             decided: Vec::new(),
             finals: Vec::new(),
@@ -269,19 +312,8 @@ impl Director {
             failure: None,
         };
         for &timed in faults {
-            if let Fault::FinalReads(reads) = timed.fault.clone() {
-                let from = nanos(timed.at).max(1);
-                let closing = director.template.clone().map(|template| Closing::new(template, nanos(reads.within)));
-                let watches_health = director.servers.iter().any(|servers| servers.watches_health)
-                    && plan.situation(seed).has(Behaviour::ContinualHealthChecks);
-                let recovery = (closing.is_some() || watches_health).then(|| Recovery::new(reads.within));
-                let mut reads = ActiveFinalReads::new(reads, from, plan.is_adaptive(), seed, peers);
-                reads.declared.extend(director.servers.iter().flat_map(|servers| servers.final_calls.clone()));
-                reads.hosts = director.has_servers().then_some(peers as usize);
-                reads.closing = closing;
-                reads.recovery = recovery;
-                reads.convergence = plan.convergence();
-                director.final_reads = Some(reads);
+            if let Fault::FinalReads(reads) = &timed.fault {
+                director.add_final_reads(nanos(timed.at).max(1), reads, plan);
             } else {
                 director.add(timed.clone());
             }
@@ -290,14 +322,36 @@ impl Director {
         director
     }
 
+    /// Adds the plan's final reads, which begin no earlier than `from`.
+    fn add_final_reads(&mut self, from: u64, reads: &FinalReads, plan: &Plan) {
+        let mut active = ActiveFinalReads::new(reads.clone(), from, plan.is_adaptive(), self.seed, self.peers);
+        active.convergence = plan.convergence();
+        if let Some(template) = &self.template {
+            active.closing = Some(Closing::new(template.clone(), nanos(reads.within)));
+        }
+        if let Some(servers) = &self.servers {
+            active.declared.extend(servers.final_calls.iter().cloned());
+            active.hosts = Some(self.peers as usize);
+            let watches_health =
+                servers.watches_health && plan.situation(self.seed).has(Behaviour::ContinualHealthChecks);
+            if active.closing.is_some() || watches_health {
+                active.recovery = Some(Recovery::new(reads.within));
+            }
+        }
+        self.final_reads = Some(active);
+    }
+
+    /// Adds any entry of the plan other than the final reads.
     fn add(&mut self, Timed { at, fault }: Timed) {
         let Self { seed, peers, has_sessions, .. } = *self;
         // A planned fault at time zero applies before peers boot. Generated faults cannot, so they start at 1 ns.
         let from = nanos(at).max(1);
         match fault {
             Fault::Nemesis(mut nemesis) => {
-                nemesis.kinds.retain(|&kind| !has_sessions || kind != FaultKind::Duplicate);
-                if self.servers.iter().any(|servers| servers.is_compose_file) {
+                if has_sessions {
+                    nemesis.kinds.retain(|&kind| kind != FaultKind::Duplicate);
+                }
+                if self.servers.as_ref().is_some_and(|servers| servers.is_compose_file) {
                     nemesis.peers = victims_of_seed(&nemesis.peers, seed, peers);
                 }
                 let hazards = self.servers.as_ref().map(|servers| servers.hazards);
@@ -313,28 +367,24 @@ impl Director {
                 self.clients.push(ActiveClients::new(&clients, from, seed, peers, self.servers.is_some()));
             }
             Fault::When { trigger, peers, nth, faults } => {
-                self.triggers.push(Armed { from: nanos(at), trigger, peers, nth, remaining: nth, faults });
+                self.triggers.push(ArmedTrigger { from: nanos(at), trigger, peers, nth, remaining: nth, faults });
             }
             fault if fault.is_adaptive() => self.role_faults.push((from, fault)),
             fault => self.decided.push((from, fault)),
         }
     }
 
-    /// Reseeds all random decisions from `time` on.
-    fn reseed(&mut self, seed: u64, time: u64) {
-        let mut streams = Rng::new(mix(seed ^ 0x6e65_6d65_7369_7321));
-        self.nemeses.iter_mut().for_each(|nemesis| nemesis.reseed(streams.next_u64(), time));
-        self.clients.iter_mut().for_each(|clients| clients.reseed(streams.next_u64(), time));
-        self.drivers.iter_mut().for_each(|drivers| drivers.reseed(streams.next_u64(), time));
-    }
-
-    /// Once a branch has ended its faults early, the clients go on for only as long as the plan has them do after those.
+    /// Ends the calls early once a branch has ended its faults early. The clients go on for as long after the faults as
+    /// they do in the plan.
     fn end_calls_early(&mut self, time: u64) {
-        let planned = self.nemeses.iter().map(|nemesis| nemesis.scope.end).max().unwrap_or(0);
-        let actual = self.fault_window().map_or(planned, |window| window.end);
-        if actual <= time && time < planned && std::mem::take(&mut self.may_end_calls) {
-            let waits = self.clients.iter_mut().filter_map(|clients| clients.end_earlier(time, planned - time));
-            self.earlier_waits.extend(waits);
+        let Some(window) = self.fault_window() else { return };
+        let planned_end = self.nemeses.iter().map(|nemesis| nemesis.scope.end).max().unwrap_or(0);
+        if !self.may_end_calls || time < window.end || time >= planned_end {
+            return;
+        }
+        self.may_end_calls = false;
+        for clients in &mut self.clients {
+            self.earlier_waits.extend(clients.end_earlier(time, planned_end - time));
         }
     }
 
@@ -348,6 +398,7 @@ impl Director {
         self.nemeses.iter().map(|nemesis| nemesis.scope.duration).max().unwrap_or(0)
     }
 
+    /// Returns what is known of the services' recovery, if the run waits for one.
     pub(crate) fn recovery(&self) -> Option<&Recovery> {
         self.final_reads.as_ref()?.recovery.as_ref()
     }
@@ -365,18 +416,24 @@ impl Director {
         self.adaptive_due().chain(other).chain(self.quiet.due).min()
     }
 
-    /// Returns the next time of each generator and aimed fault.
+    /// Returns the next time of each generator, of the follower, and of each fault that names a role.
     fn adaptive_due(&self) -> impl Iterator<Item = u64> {
-        let generators = self.nemeses.iter().map(ActiveNemesis::due).chain(self.clients.iter().map(ActiveClients::due));
-        let generators = generators.chain(self.drivers.iter().map(Drivers::due));
-        let generators = generators.chain(self.active_follower().map(Follower::due));
-        generators.flatten().chain(self.role_faults.iter().map(|(at, _)| *at))
+        let nemeses = self.nemeses.iter().filter_map(ActiveNemesis::due);
+        let clients = self.clients.iter().filter_map(ActiveClients::due);
+        let drivers = self.drivers.as_ref().and_then(Drivers::due);
+        let follower = self.active_follower().and_then(Follower::due);
+        let role_faults = self.role_faults.iter().map(|(at, _)| *at);
+        nemeses.chain(clients).chain(drivers).chain(follower).chain(role_faults)
     }
 
+    /// Suspends the nemeses for the time without faults that programs have asked for.
     fn suspend_nemeses(&mut self, time: u64) {
-        self.nemeses.iter_mut().for_each(|nemesis| nemesis.suspend(time, self.quiet.until));
+        for nemesis in &mut self.nemeses {
+            nemesis.suspend(time, self.quiet.until);
+        }
     }
 
+    /// Lets the final reads do what is due, and takes over the entries that they add.
     fn wake_final_reads(&mut self, time: u64, run_view: &dyn RunView) {
         let window_end = self.fault_window().map(|window| window.end);
         let decided = self.decided.iter().map(|(at, _)| *at);
@@ -390,40 +447,8 @@ impl Director {
         }
         self.finals.extend(output.entries.into_iter().map(|entry| (time, entry)));
         self.calls.extend(output.calls);
-        self.failure = self.failure.take().or(output.failure);
-    }
-
-    fn fire(&mut self, time: u64, peer: u32, signal: Signal<'_>) {
-        let fires = |armed: &mut Armed| {
-            let matches = match (&armed.trigger, signal) {
-                (Trigger::AfterWrite, Signal::Wrote) | (Trigger::BeforeSend(None), Signal::Sent(_)) => true,
-                (Trigger::BeforeSend(Some(wanted)), Signal::Sent(kinds)) => {
-                    wanted == kinds.current || wanted == kinds.former
-                }
-                (Trigger::Entered(wanted), Signal::Entered(name))
-                | (Trigger::Reached(wanted), Signal::Reached(name)) => wanted == name,
-                _ => false,
-            };
-            let counts = || match &armed.peers {
-                Peers::All => true,
-                Peers::Role(role) => self.roles.get(&peer).is_some_and(|states| states.contains(role)),
-                peers => peers.resolve(self.seed, self.peers).contains(&peer),
-            };
-            if matches && time >= armed.from && counts() {
-                armed.remaining -= 1;
-            }
-            armed.remaining == 0
-        };
-        for armed in self.triggers.extract_if(.., fires) {
-            if let Signal::Sent(_) = signal {
-                self.muted = (peer, time);
-            }
-            for Timed { at, mut fault } in armed.faults {
-                let triggering = fault.peers_mut().into_iter().filter(|peers| **peers == Peers::Triggering);
-                triggering.for_each(|peers| *peers = one(peer));
-                let list = if fault.is_adaptive() { &mut self.role_faults } else { &mut self.decided };
-                list.push((time + 1 + nanos(at), fault));
-            }
+        if self.failure.is_none() {
+            self.failure = output.failure;
         }
     }
 }

@@ -10,6 +10,7 @@ use crate::event::Observed;
 
 /// The director's read-only view of the run.
 pub(crate) trait RunView {
+    /// Returns whether a peer is running.
     fn is_up(&self, peer: u32) -> bool;
     /// Returns the number of these peers that are still up during a graceful stop.
     fn stopping(&self, peers: &mut dyn Iterator<Item = u32>) -> usize;
@@ -53,6 +54,7 @@ impl std::hash::Hash for Kinds {
     }
 }
 
+/// A message on its way.
 #[derive(Clone, Copy)]
 pub(crate) struct InFlight {
     pub(crate) from: u32,
@@ -69,6 +71,7 @@ impl InFlight {
     }
 }
 
+/// Returns the set of just this peer.
 pub(crate) fn one(peer: u32) -> Peers {
     Peers::Numbers(vec![peer])
 }
@@ -80,19 +83,26 @@ pub(crate) type Decided = Vec<(u64, Fault)>;
 #[derive(Clone, Copy)]
 pub(crate) struct Aimed {
     pub(crate) strike: Strike,
-    /// A time since which no host has come to the site.
+    /// The time at which a concrete plan arms the strike. The host has not visited the site since then.
     pub(crate) armed_at: u64,
-    /// Identifies the choice that has decided.
+    /// The id of the choice that has decided to strike.
     pub(crate) choice: u64,
 }
 
-/// An instruction to the shard.
+/// An instruction to the shard about a message whose time of delivery the director decides later.
 #[derive(Clone)]
-pub(crate) enum GhostCommand {
+pub(crate) enum Deferral {
     /// Schedules the fault, and keeps the message that it affects.
     Capture { id: u64, at: u64, fault: Fault },
     /// Delivers the kept message at `time`, which is the current time.
     Release { id: u64, time: u64 },
+}
+
+/// The old and the new time of a [`Fault::Wait`] that is to come earlier.
+#[derive(Clone, Copy)]
+pub(crate) struct MovedWait {
+    pub(crate) old: u64,
+    pub(crate) new: u64,
 }
 
 /// What a director adds to a run.
@@ -102,9 +112,8 @@ pub(crate) struct Decisions {
     pub(crate) faults: Decided,
     /// The calls of the final reads, and their end. A concrete plan leaves them out.
     pub(crate) finals: Decided,
-    pub(crate) ghosts: Vec<GhostCommand>,
-    /// The old and the new time of each [`Fault::Wait`] that is to come earlier.
-    pub(crate) earlier_waits: Vec<(u64, u64)>,
+    pub(crate) deferrals: Vec<Deferral>,
+    pub(crate) earlier_waits: Vec<MovedWait>,
     /// See [`Steering::shared_until`].
     pub(crate) shared_until: Option<u64>,
     /// The next time at which [`Steering::wake`] has work to do.
@@ -115,7 +124,7 @@ pub(crate) struct Decisions {
 
 /// A director, which makes the adaptive entries of a plan concrete as the run proceeds.
 pub(crate) trait Steering: Any + Send {
-    /// Lets the plan go on as if the last host had become ready at this time, unless it already does.
+    /// Lets the plan go on as if the last host had become ready at this time. Does nothing unless the plan waits.
     fn release(&mut self, time: u64);
 
     /// Returns the end of the shared start, which lasts at least until the hosts are ready.
@@ -139,7 +148,7 @@ pub(crate) trait Steering: Any + Send {
     /// Generates all faults and client calls that are due.
     fn wake(&mut self, time: u64, run_view: &dyn RunView);
 
-    /// Records that a fault or a recovery has been applied. One that affects only some messages `is_minor`.
+    /// Records that a fault or a recovery has been applied. `is_minor` says that it affects only some messages.
     fn disturbed(&mut self, time: u64, is_minor: bool);
 
     /// Records that a peer has left a state, or all states for `None`.
@@ -172,7 +181,7 @@ pub(crate) trait Steering: Any + Send {
     /// Returns the sites of a host at which a nemesis may strike.
     fn watched_sites(&self, time: u64, peer: u32) -> SiteSet;
 
-    /// Decides whether one does. [`Steering::visited`] must follow, after the activation.
+    /// Decides whether a nemesis strikes at a visit. [`Steering::visited`] must follow, after the activation.
     fn aim_at(&self, time: u64, peer: u32, site: &Site) -> Option<Aimed>;
 
     /// Reacts to a visit of a watched site.

@@ -4,21 +4,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Peers serve side by side if successes have passed from one to another this often without a fault in between, and in at
-/// least one case of so many. Elections are far rarer.
-const TURNS_MIN: u64 = 4;
-const TURNS_ONE_IN: u64 = 4;
+/// A *switch* is a success that directly follows one at another peer, with no fault in between. Peers serve side by
+/// side if a run has at least this many switches.
+const SWITCHES_MIN: u64 = 4;
 
+/// At least one in so many pairs of successes must also be a switch. Elections are far rarer than that.
+const SWITCHES_ONE_IN: u64 = 4;
+
+/// The successful calls of a run.
 #[derive(Clone, Default)]
 pub(super) struct Answers {
-    /// The peer that has completed each successful call.
+    /// The peer that has completed each successful call, by the call's id.
     pub peer_of: BTreeMap<u64, u32>,
-    /// The peers with a success since the last fault, and the latest of them.
+    /// The peers with a success since the last fault.
     recent: BTreeSet<u32>,
+    /// The peer of the latest success since the last fault.
     latest: Option<u32>,
-    /// The number of successes that followed another with no fault in between, and how many were at another peer.
+    /// The number of successes that followed another with no fault in between.
     pairs: u64,
-    turns: u64,
+    /// The number of those successes that were at another peer than the one before.
+    switches: u64,
 }
 
 impl Answers {
@@ -28,11 +33,12 @@ impl Answers {
         if let Some(previous) = self.latest.replace(peer) {
             self.pairs += 1;
             if previous != peer {
-                self.turns += 1;
+                self.switches += 1;
             }
         }
     }
 
+    /// Records a fault or a recovery.
     pub(super) fn disturbed(&mut self) {
         self.recent.clear();
         self.latest = None;
@@ -45,7 +51,7 @@ impl Answers {
 
     /// Returns the peers that have answered, if they did so side by side.
     pub(super) fn servers(&self) -> BTreeSet<u32> {
-        let is_shared = self.turns >= TURNS_MIN && self.turns * TURNS_ONE_IN >= self.pairs;
-        self.peer_of.values().copied().filter(|_| is_shared).collect()
+        let is_shared = self.switches >= SWITCHES_MIN && self.switches * SWITCHES_ONE_IN >= self.pairs;
+        if is_shared { self.peer_of.values().copied().collect() } else { BTreeSet::new() }
     }
 }

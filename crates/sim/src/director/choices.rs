@@ -1,9 +1,11 @@
-//! The faults of a search's branches, and the aimed faults of servers. `search::planner` explains the whole.
+//! Draws the faults of a search's branches, and the faults that are aimed at servers. `search::planner` has the
+//! overview of the search.
 //!
-//! A *choice* is a [trigger](triggers), a [fault](moves), its [targets] and a [duration](durations). A *series* makes one
-//! choice after another, and each keeps some parts of the one before it. A run has a few series at once.
+//! A *choice* is a [trigger](triggers), a [fault](moves), its [targets] and a [duration](durations). A [`Sequence`]
+//! makes one choice after another, and each keeps some parts of the one before it. A run has a few sequences at once.
+//! Well-known failure scenarios are short sequences:
 //!
-//! | A series of | is known as |
+//! | Sequence | Scenario |
 //! |-|-|
 //! | a reboot at a rare event, again at the same event | a restart of each new leader |
 //! | a long crash, then reboots of the same peer at its sites | an outage with crashes during the recovery |
@@ -31,8 +33,8 @@ use super::swarm::Injection;
 use crate::draws::{draw, part_of, toss};
 use crate::peers::Sparse;
 use crate::steering::{Aimed, InFlight};
-use durations::Length;
 use moves::Move;
+use scope::Place;
 use targets::Targets;
 use triggers::Trigger;
 
@@ -41,46 +43,64 @@ pub(crate) use moves::Family;
 pub(super) use moves::LEEWAY;
 pub(super) use scope::Scope;
 
-/// The chance that a part of a choice differs from that of the one before it.
-const VARIETIES: [(f64, u32); 4] = [(0.0, 2), (0.25, 2), (0.6, 3), (1.0, 4)];
+/// The values of [`Sequence::mutation_chance`], with their weights.
+const MUTATION_CHANCES: [(f64, u32); 4] = [(0.0, 2), (0.25, 2), (0.6, 3), (1.0, 4)];
 
-/// The mean pause between two choices lies between these parts of the nemesis's duration.
-const PACE: [u64; 2] = [150, 2];
+/// The mean pause between two choices lies between 1/150 and 1/2 of the nemesis's duration.
+const MEAN_PAUSE: [u64; 2] = [150, 2];
 
-/// Returns the time from which a plan must await a visit, given the host's last one since the site has been watched.
+/// Returns the time at which a concrete plan arms the strike that is to hit the visit at the time `visit`.
+///
+/// An armed strike hits the next visit, so the time must follow the host's `last_visit` of the site. Visits before
+/// `watched_since` are unknown, so the time must not precede that either.
 pub(super) fn arming_time(visit: u64, last_visit: Option<u64>, watched_since: u64) -> u64 {
-    visit.saturating_sub(LEEWAY).max(last_visit.map_or(0, |time| time + 1)).max(watched_since)
+    let after_last_visit = last_visit.map_or(0, |time| time + 1);
+    visit.saturating_sub(LEEWAY).max(after_last_visit).max(watched_since)
 }
 
-/// What the parts of a choice are drawn for.
+/// The inputs for drawing the parts of a choice.
 struct Context<'a> {
     scope: &'a Scope,
-    /// A timeout that the program has set.
+    /// A timeout that the program has set, in nanoseconds.
     timeout: Option<u64>,
     fault: Move,
 }
 
-/// One part of a choice, which is drawn to suit the fault.
-trait Part: Copy {
-    fn draw(rng: &mut Rng, context: &Context<'_>) -> Self;
-}
-
+/// A fault, with when it happens, whom it hits and how long it lasts.
 #[derive(Clone, Copy)]
 struct Choice {
     trigger: Trigger,
     fault: Move,
     targets: Targets,
-    length: Length,
+    /// The duration of the fault, in nanoseconds.
+    length: u64,
 }
 
 impl Choice {
+    /// Draws a trigger, targets and a duration that suit the fault of the context.
     fn draw(rng: &mut Rng, context: &Context<'_>) -> Self {
         Self {
-            trigger: Part::draw(rng, context),
+            trigger: Trigger::draw(rng, context),
             fault: context.fault,
-            targets: Part::draw(rng, context),
-            length: Part::draw(rng, context),
+            targets: Targets::draw(rng, context),
+            length: durations::draw_length(rng, context),
         }
+    }
+
+    /// Returns the period of this choice's fault if it happens at `time`. The next choice is timed from that period.
+    fn period(&self, time: u64, has_struck: bool) -> Range<u64> {
+        // A crash in the very instant of a strike would not need the strike, and shrinking would leave a plan without
+        // the site. So the period starts a little after a strike.
+        let lag = if !has_struck || self.fault.is_stall() {
+            0
+        } else if self.fault.is_instant() {
+            LEEWAY
+        } else {
+            LEEWAY.min(self.length / 2)
+        };
+        let start = time + lag;
+        let end = if self.fault.is_instant() { start + 1 } else { time + self.length };
+        start..end
     }
 }
 
@@ -89,8 +109,9 @@ impl Choice {
 pub(super) struct Event {
     pub(super) time: u64,
     pub(super) peer: u32,
-    /// A hash of what it was, without the peer.
+    /// A hash of what has happened, which is the same for all peers.
     pub(super) key: u64,
+    /// The message that the peer has sent, unless it is already lost.
     pub(super) flight: Option<InFlight>,
 }
 
@@ -98,56 +119,98 @@ impl Event {
     /// The key of a moment at which nothing has happened.
     pub(super) const NO_EVENT: u64 = 0;
 
-    /// Returns one without a message.
+    /// Creates an event without a message.
     pub(super) const fn new(time: u64, peer: u32, key: u64) -> Self {
         Self { time, peer, key, flight: None }
+    }
+
+    /// Returns a hash of what has happened and at which peer.
+    fn key_with_peer(&self) -> u64 {
+        hash(&(self.peer, self.key))
     }
 }
 
 /// What the nemesis is to do for a choice.
 #[derive(Clone)]
 pub(super) enum Command {
-    Inject(Injection, u32),
+    /// Injects a fault at the peer `target`.
+    Inject { injection: Injection, target: u32 },
     /// Makes clients call this peer, without pauses.
-    Calls {
-        peer: u32,
-        calls: u32,
-    },
-    /// Ends all faults, and delivers all ghosts.
+    Calls { peer: u32, calls: u32 },
+    /// Ends all faults, and delivers all deferred messages.
     Resolve,
+    /// Begins to defer some messages.
     Capture(Capture),
 }
 
 #[derive(Clone)]
-struct Series {
+struct ScheduledCommand {
+    at: u64,
+    command: Command,
+}
+
+/// A chain of choices, each of which is a mutation of the one before it.
+#[derive(Clone)]
+struct Sequence {
+    /// The choice that waits for its trigger.
     next: Choice,
-    /// Counts the choices, so that a strike is not taken for that of the next.
-    number: u64,
-    /// The time from which it watches any site.
+    /// The number of choices so far. It is part of a choice's id, so that a strike is not credited to the next choice.
+    choices_made: u64,
+    /// The time before which the sequence watches no site.
     starts_at: u64,
-    /// The time from which the sites of `next` are watched, and that from which it may happen.
+    /// The time since which the sites of `next` are watched.
     watched_since: u64,
+    /// The earliest time at which `next` may happen.
     armed_at: u64,
-    /// The target of the last choice, and the key of its event.
-    previous: Option<(u32, u64)>,
-    /// The sum of the prices that it may still spend.
+    /// The first target of the previous choice.
+    previous_target: Option<u32>,
+    /// The key of the event at which the previous choice has happened, if that choice had a target.
+    previous_key: Option<u64>,
+    /// The sum of the [prices](Move::price) that the sequence may still spend.
     budget: u32,
-    variety: f64,
-    pace: u64,
+    /// The chance that a part of a choice is drawn anew for the next choice.
+    mutation_chance: f64,
+    /// The mean pause between two choices, in nanoseconds.
+    mean_pause: u64,
+}
+
+impl Sequence {
+    /// Whether the sequence may make another choice.
+    const fn is_live(&self) -> bool {
+        self.budget > 0
+    }
+
+    /// Returns the time at which the next choice happens even if its event has not come.
+    fn deadline(&self, scope: &Scope) -> u64 {
+        self.armed_at + self.next.trigger.timeout(scope.duration)
+    }
+
+    /// Returns the sites of a host whose visit can trigger the next choice.
+    fn watched_sites(&self, time: u64, peer: u32, scope: &Scope) -> SiteSet {
+        let Choice { trigger, fault, targets, .. } = self.next;
+        let is_watched = self.is_live()
+            && time >= self.starts_at
+            && scope.may_strike(fault, peer)
+            && targets.may_trigger(peer, self.previous_target);
+        if is_watched { trigger.sites() } else { SiteSet::default() }
+    }
 }
 
 /// The choices of one nemesis, since the run's latest turn.
 #[derive(Clone)]
 pub(super) struct Choices {
     scope: Arc<Scope>,
+    /// A timeout that the program has set, in nanoseconds.
     timeout: Option<u64>,
-    series: Vec<Series>,
-    /// When each event has last happened, by a hash of its peer and its key.
+    sequences: Vec<Sequence>,
+    /// When each event has last happened, by [`Event::key_with_peer`].
     last_seen: Sparse<u64>,
-    commands: Vec<(u64, Command)>,
-    /// The earliest of the commands and of the series' deadlines. The engine asks for it after every event.
+    /// The commands that the nemesis has not taken yet.
+    commands: Vec<ScheduledCommand>,
+    /// The earliest command or deadline of a sequence. It is cached because the engine asks after every event.
     due: Option<u64>,
     rng: Rng,
+    /// Seeds the draws that must not advance `rng`.
     salt: u64,
 }
 
@@ -157,7 +220,7 @@ impl Choices {
         Self {
             scope,
             timeout,
-            series: Vec::new(),
+            sequences: Vec::new(),
             last_seen: Sparse::default(),
             commands: Vec::new(),
             due: None,
@@ -166,226 +229,259 @@ impl Choices {
         }
     }
 
-    /// Adds a series that begins within the window. Its first fault is of the family `lead`, if that is possible.
-    pub(super) fn add_series(&mut self, window: &Range<u64>, lead: Option<Family>) {
-        let Some(fault) = self.scope.draw_move(&mut self.rng, lead, None) else { return };
+    /// Adds a sequence that begins in the first half of the window. Its first fault is of `family`, if possible.
+    pub(super) fn add_sequence(&mut self, window: &Range<u64>, family: Option<Family>) {
+        let Some(fault) = self.scope.draw_move(&mut self.rng, family, Place::Anywhere) else { return };
         let is_prompt = toss(&mut self.rng);
         let wait = if is_prompt { 0 } else { self.rng.below((window.end - window.start) / 2 + 1) };
-        self.push_series(window.start + wait, fault);
-        self.prepare(self.series.len() - 1);
+        let index = self.push_sequence(window.start + wait, fault);
+        self.schedule_reboot_for_damage(index);
         self.update_due();
     }
 
-    /// Adds a series whose first choice happens at an event, which may be the visit of a site. Returns the strike there.
-    pub(super) fn open_at(&mut self, event: Event, site: Option<&Site>, lead: Option<Family>) -> Option<Strike> {
-        let fault = self.scope.draw_move(&mut self.rng, lead, Some((event.peer, site)))?;
-        self.push_series(event.time, fault);
-        let index = self.series.len() - 1;
-        let strike = site.and_then(|_| self.strike_of(index, event.time));
-        self.make(index, event, strike);
+    /// Adds a sequence whose first choice happens at once, at `event`. If the event is the visit of a `site`, returns
+    /// the strike there.
+    pub(super) fn add_sequence_at(
+        &mut self,
+        event: Event,
+        site: Option<&Site>,
+        family: Option<Family>,
+    ) -> Option<Strike> {
+        let place = match site {
+            Some(site) => Place::Visit { peer: event.peer, site },
+            None => Place::Event,
+        };
+        let fault = self.scope.draw_move(&mut self.rng, family, place)?;
+        let index = self.push_sequence(event.time, fault);
+        let strike = if site.is_some() { self.strike_of(index, event.time) } else { None };
+        self.make_choice(index, event, strike.is_some());
         strike
     }
 
-    fn push_series(&mut self, time: u64, fault: Move) {
+    /// Draws a sequence that starts at `time` with `fault`, and returns its index.
+    fn push_sequence(&mut self, time: u64, fault: Move) -> usize {
         let rng = &mut self.rng;
-        self.series.push(Series {
+        self.sequences.push(Sequence {
             next: Choice::draw(rng, &Context { scope: &self.scope, timeout: self.timeout, fault }),
-            number: 0,
+            choices_made: 0,
             starts_at: time,
             armed_at: time,
             watched_since: time,
-            previous: None,
-            budget: Move::PRICE * draw(rng, self.scope.choices_of_series()),
-            variety: draw(rng, &VARIETIES),
-            pace: part_of(rng, self.scope.duration, PACE),
+            previous_target: None,
+            previous_key: None,
+            budget: Move::PRICE * draw(rng, self.scope.sequence_lengths()),
+            mutation_chance: draw(rng, &MUTATION_CHANCES),
+            mean_pause: part_of(rng, self.scope.duration, MEAN_PAUSE),
         });
+        self.sequences.len() - 1
     }
 
-    fn live(&self) -> impl Iterator<Item = (usize, &Series)> {
-        self.series.iter().enumerate().filter(|(_, series)| series.budget > 0)
-    }
-
+    /// Returns the next time at which [`Choices::take_command`] has work to do.
     pub(super) const fn due(&self) -> Option<u64> {
         self.due
     }
 
     fn update_due(&mut self) {
-        let deadlines = self.live().map(|(_, series)| self.deadline_of(series));
-        self.due = self.commands.iter().map(|(at, _)| *at).chain(deadlines).min();
+        let live = self.sequences.iter().filter(|sequence| sequence.is_live());
+        let deadlines = live.map(|sequence| sequence.deadline(&self.scope));
+        self.due = self.commands.iter().map(|scheduled| scheduled.at).chain(deadlines).min();
     }
 
-    fn deadline_of(&self, series: &Series) -> u64 {
-        series.armed_at + series.next.trigger.timeout(self.scope.duration)
-    }
-
-    /// Takes a command that is due. A choice whose event has not come happens without it.
+    /// Makes the choices whose events have not come by their deadlines, then takes one command that is due.
     pub(super) fn take_command(&mut self, time: u64) -> Option<Command> {
-        self.due.filter(|due| *due <= time)?;
-        for index in 0..self.series.len() {
-            if self.series[index].budget > 0 && self.deadline_of(&self.series[index]) <= time {
-                self.do_without_event(index);
+        if self.due? > time {
+            return None;
+        }
+        for index in 0..self.sequences.len() {
+            let sequence = &self.sequences[index];
+            if sequence.is_live() && sequence.deadline(&self.scope) <= time {
+                self.replace_fault_that_needs_event(index);
                 let peer = self.scope.any_target(&mut self.rng);
-                self.make(index, Event::new(time, peer, Event::NO_EVENT), None);
+                self.make_choice(index, Event::new(time, peer, Event::NO_EVENT), false);
             }
         }
-        let place = self.commands.iter().position(|(at, _)| *at <= time)?;
-        let (_, command) = self.commands.remove(place);
+        let position = self.commands.iter().position(|scheduled| scheduled.at <= time)?;
+        let scheduled = self.commands.remove(position);
         self.update_due();
-        Some(command)
+        Some(scheduled.command)
     }
 
-    /// An idle server has no site to strike and no message to hold. It gets a fault that needs neither.
-    fn do_without_event(&mut self, index: usize) {
-        let Self { scope, series, rng, timeout, .. } = self;
-        let next = &mut series[index].next;
-        let is_in_vain = scope.has_sites() && next.trigger.awaits_event() && !matches!(next.fault, Move::Inject(_));
-        if let Some(fault) = is_in_vain.then(|| scope.draw_injection(rng)).flatten() {
-            *next = Choice::draw(rng, &Context { scope, timeout: *timeout, fault });
+    /// Replaces a choice that has waited in vain for an event of a server by one whose fault needs no event. An idle
+    /// server has no site to strike and no message to defer.
+    fn replace_fault_that_needs_event(&mut self, index: usize) {
+        let next = &mut self.sequences[index].next;
+        let needs_event = next.trigger.awaits_event() && !matches!(next.fault, Move::Inject(_));
+        if self.scope.has_sites()
+            && needs_event
+            && let Some(fault) = self.scope.draw_injection(&mut self.rng)
+        {
+            *next = Choice::draw(&mut self.rng, &Context { scope: &self.scope, timeout: self.timeout, fault });
         }
     }
 
-    pub(super) fn is_listening(&self) -> bool {
-        self.live().next().is_some()
+    /// Whether some sequence has choices left.
+    pub(super) fn has_choices_left(&self) -> bool {
+        self.sequences.iter().any(Sequence::is_live)
     }
 
-    /// Makes the choices that an event triggers, other than a visit.
-    pub(super) fn hear(&mut self, event: Event) {
-        let last_seen = self.last_seen.insert(hash(&(event.peer, event.key)), event.time);
-        for index in 0..self.series.len() {
-            if self.series[index].next.trigger.awaits_signal() && self.is_triggered(index, event, last_seen) {
-                self.make(index, event, None);
+    /// Makes the choices that an event triggers. Visits go to [`Choices::on_visit`] instead.
+    pub(super) fn on_event(&mut self, event: Event) {
+        let last_seen = self.last_seen.insert(event.key_with_peer(), event.time);
+        for index in 0..self.sequences.len() {
+            if self.sequences[index].next.trigger.awaits_signal() && self.is_triggered(index, event, last_seen) {
+                self.make_choice(index, event, false);
             }
         }
     }
 
-    /// The answer depends on nothing that changes within an activation.
+    /// Whether an event triggers a sequence's next choice. `last_seen` is the time of the peer's last such event.
+    ///
+    /// The draw depends on nothing that changes within an activation, so [`Choices::aim_at`] and
+    /// [`Choices::on_visit`] get the same answer.
     fn is_triggered(&self, index: usize, event: Event, last_seen: Option<u64>) -> bool {
-        let series = &self.series[index];
-        if series.budget == 0 || event.time < series.armed_at {
+        let sequence = &self.sequences[index];
+        if !sequence.is_live() || event.time < sequence.armed_at {
             return false;
         }
-        let rng = &mut Rng::new(hash(&(self.salt, index, event.time, event.peer, event.key)));
-        let silence = event.time - last_seen.unwrap_or(series.starts_at).min(event.time);
-        let previous = series.previous.map(|(_, key)| key);
-        series.next.trigger.fires(rng, event, previous, silence)
+        let mut rng = Rng::new(hash(&(self.salt, index, event.time, event.peer, event.key)));
+        let silence = event.time.saturating_sub(last_seen.unwrap_or(sequence.starts_at));
+        sequence.next.trigger.fires(&mut rng, event, sequence.previous_key, silence)
     }
 
-    fn sites_of(&self, series: &Series, time: u64, peer: u32) -> SiteSet {
-        let Choice { trigger, fault, targets, .. } = series.next;
-        let previous = series.previous.map(|(target, _)| target);
-        let is_watched =
-            time >= series.starts_at && self.scope.may_strike(fault, peer) && targets.may_act(peer, previous);
-        if is_watched { trigger.sites() } else { SiteSet::default() }
+    /// Returns the sites of a host whose visit can trigger some choice.
+    pub(super) fn watched_sites(&self, time: u64, peer: u32) -> SiteSet {
+        let mut sites = SiteSet::default();
+        for sequence in &self.sequences {
+            sites = sites.union(sequence.watched_sites(time, peer, &self.scope));
+        }
+        sites
     }
 
-    pub(super) fn watched(&self, time: u64, peer: u32) -> SiteSet {
-        self.live().map(|(_, series)| self.sites_of(series, time, peer)).fold(SiteSet::default(), SiteSet::union)
-    }
-
-    /// Returns the series that a visit triggers.
-    fn triggered_at(&self, event: Event, site: &Site) -> Option<usize> {
-        let last_seen = self.last_seen.get(&hash(&(event.peer, event.key))).copied();
+    /// Returns the index of the first sequence that a visit triggers.
+    fn triggered_by_visit(&self, event: Event, site: &Site) -> Option<usize> {
+        let last_visit = self.last_seen.get(&event.key_with_peer()).copied();
         // A plan has no way to name the second visit at one instant.
-        let is_possible = last_seen != Some(event.time) && self.scope.has_time_to_strike(event.time);
-        let mut watching = self.live().filter(|(_, it)| self.sites_of(it, event.time, event.peer).contains(site));
-        watching.find(|(index, _)| is_possible && self.is_triggered(*index, event, last_seen)).map(|(index, _)| index)
+        if last_visit == Some(event.time) || !self.scope.has_time_to_strike(event.time) {
+            return None;
+        }
+        for (index, sequence) in self.sequences.iter().enumerate() {
+            let is_watched = sequence.watched_sites(event.time, event.peer, &self.scope).contains(site);
+            if is_watched && self.is_triggered(index, event, last_visit) {
+                return Some(index);
+            }
+        }
+        None
     }
 
     /// Decides whether a fault strikes at a visit.
     pub(super) fn aim_at(&self, event: Event, site: &Site) -> Option<Aimed> {
-        let index = self.triggered_at(event, site)?;
-        let last_visit = self.last_seen.get(&hash(&(event.peer, event.key))).copied();
+        let index = self.triggered_by_visit(event, site)?;
+        let last_visit = self.last_seen.get(&event.key_with_peer()).copied();
         Some(Aimed {
             strike: self.strike_of(index, event.time)?,
-            armed_at: arming_time(event.time, last_visit, self.series[index].watched_since),
-            choice: self.id_of(index),
+            armed_at: arming_time(event.time, last_visit, self.sequences[index].watched_since),
+            choice: self.choice_id(index),
         })
     }
 
-    fn id_of(&self, index: usize) -> u64 {
-        hash(&(self.salt, index, self.series[index].number))
+    /// Returns a number that identifies the next choice of a sequence.
+    fn choice_id(&self, index: usize) -> u64 {
+        hash(&(self.salt, index, self.sequences[index].choices_made))
     }
 
+    /// Returns what the next choice of a sequence does to a host at a site, if its fault can strike at one.
     fn strike_of(&self, index: usize, time: u64) -> Option<Strike> {
-        let Choice { fault, length, .. } = self.series[index].next;
-        fault.strike(&mut Rng::new(self.id_of(index)), length.0.min(self.scope.end - time))
+        let Choice { fault, length, .. } = self.sequences[index].next;
+        fault.strike(&mut Rng::new(self.choice_id(index)), length.min(self.scope.end - time))
     }
 
-    /// Makes the choice that a visit has triggered.
-    pub(super) fn visited(&mut self, event: Event, site: &Site, aimed: Option<Aimed>) {
-        let index = match aimed {
-            Some(aimed) => (0..self.series.len()).find(|&index| self.id_of(index) == aimed.choice),
-            None => self.triggered_at(event, site).filter(|&index| self.strike_of(index, event.time).is_none()),
+    /// Makes the choice that a visit has triggered. `aimed` is the strike that has hit the visit, if any.
+    pub(super) fn on_visit(&mut self, event: Event, site: &Site, aimed: Option<Aimed>) {
+        let triggered = match aimed {
+            Some(aimed) => (0..self.sequences.len()).find(|&index| self.choice_id(index) == aimed.choice),
+            // Nothing has struck, so only a choice that needs no strike can happen here.
+            None => self.triggered_by_visit(event, site).filter(|&index| self.strike_of(index, event.time).is_none()),
         };
         // A visit that only a survey watches must not change the run.
-        if self.watched(event.time, event.peer).contains(site) {
-            self.last_seen.insert(hash(&(event.peer, event.key)), event.time);
+        if self.watched_sites(event.time, event.peer).contains(site) {
+            self.last_seen.insert(event.key_with_peer(), event.time);
         }
-        if let Some(index) = index {
-            self.make(index, event, aimed.map(|aimed| aimed.strike));
+        if let Some(index) = triggered {
+            self.make_choice(index, event, aimed.is_some());
         }
     }
 
-    /// Schedules the commands of a series' next choice, and draws the one after it.
-    fn make(&mut self, index: usize, event: Event, strike: Option<Strike>) {
-        let Self { scope, series, rng, commands, .. } = self;
-        let series = &mut series[index];
-        let Choice { fault, targets, length: Length(length), .. } = series.next;
-        let previous = series.previous.map(|(target, _)| target);
-        let peers = match strike {
-            Some(_) => targets.around(event.peer, scope),
-            None => targets.resolve(rng, event, previous, scope),
+    /// Makes a sequence's next choice at `event`: schedules its commands, and draws the choice after it.
+    /// `has_struck` says whether the choice has struck the event's peer at a site.
+    fn make_choice(&mut self, index: usize, event: Event, has_struck: bool) {
+        let Sequence { next: choice, previous_target, .. } = self.sequences[index];
+        let targets = if has_struck {
+            choice.targets.resolve_at_site(event.peer, &self.scope)
+        } else {
+            choice.targets.resolve(&mut self.rng, event, previous_target, &self.scope)
         };
-        for &peer in &peers {
-            // The host at the site is frozen, and goes down in the middle of that.
-            let start = if strike.is_some() && peer == event.peer { event.time + LEEWAY } else { event.time + 1 };
-            commands.extend(fault.command(rng, scope, event, peer, length).map(|command| (start, command)));
+        for &target in &targets {
+            // The host at the site is frozen, and goes down in the middle of the freeze.
+            let delay = if has_struck && target == event.peer { LEEWAY } else { 1 };
+            if let Some(command) = choice.fault.command(&mut self.rng, &self.scope, event, target, choice.length) {
+                self.commands.push(ScheduledCommand { at: event.time + delay, command });
+            }
         }
-        // A crash in the very instant of a strike would not need it, and shrinking would leave a plan without the site.
-        let lag = if fault.is_instant() { LEEWAY } else { LEEWAY.min(length / 2) };
-        let start = event.time + if strike.is_some() && !fault.is_stall() { lag } else { 0 };
-        let end = if fault.is_instant() { start + 1 } else { event.time + length };
-        series.previous = peers.first().map(|&target| (target, event.key));
-        series.budget = series.budget.saturating_sub(fault.price());
-        series.number += 1;
-        series.watched_since = event.time + 1;
-        if series.budget > 0 {
-            // A cheap choice leaves the next one more alike, and sooner.
-            let share = f64::from(fault.price()) / f64::from(Move::PRICE);
-            let (variety, pace) = (series.variety * share, (series.pace as f64 * share) as u64);
-            self.vary(index, variety);
-            let series = &mut self.series[index];
-            series.armed_at = series.next.trigger.arm(&mut self.rng, start..end, pace);
-            self.prepare(index);
+
+        let sequence = &mut self.sequences[index];
+        sequence.previous_target = targets.first().copied();
+        sequence.previous_key = if targets.is_empty() { None } else { Some(event.key) };
+        sequence.budget = sequence.budget.saturating_sub(choice.fault.price());
+        sequence.choices_made += 1;
+        sequence.watched_since = event.time + 1;
+        if sequence.is_live() {
+            self.draw_next_choice(index, choice.period(event.time, has_struck));
         }
         self.update_due();
     }
 
-    /// Draws some parts of a series' choice anew.
-    fn vary(&mut self, index: usize, variety: f64) {
-        let Self { scope, series, rng, timeout, .. } = self;
-        let next = &mut series[index].next;
-        let other = rng.chance(variety).then(|| scope.draw_move(rng, None, None)).flatten();
-        let context = Context { scope, timeout: *timeout, fault: other.unwrap_or(next.fault) };
-        if other.is_some() {
-            return *next = Choice::draw(rng, &context);
+    /// Mutates the choice that a sequence has just made, and arms the result. `previous` is the period of the fault.
+    fn draw_next_choice(&mut self, index: usize, previous: Range<u64>) {
+        let sequence = &self.sequences[index];
+        // After a cheap choice, the next one is more alike and comes sooner.
+        let share = f64::from(sequence.next.fault.price()) / f64::from(Move::PRICE);
+        let mutation_chance = sequence.mutation_chance * share;
+        let mean_pause = (sequence.mean_pause as f64 * share) as u64;
+        self.mutate_choice(index, mutation_chance);
+        let sequence = &mut self.sequences[index];
+        sequence.armed_at = sequence.next.trigger.draw_earliest_time(&mut self.rng, previous, mean_pause);
+        self.schedule_reboot_for_damage(index);
+    }
+
+    /// Draws each part of a sequence's next choice anew with this chance. A new fault gets all other parts anew too.
+    fn mutate_choice(&mut self, index: usize, chance: f64) {
+        let rng = &mut self.rng;
+        let next = &mut self.sequences[index].next;
+        let context = Context { scope: &self.scope, timeout: self.timeout, fault: next.fault };
+        if rng.chance(chance)
+            && let Some(fault) = self.scope.draw_move(rng, None, Place::Anywhere)
+        {
+            *next = Choice::draw(rng, &Context { fault, ..context });
+            return;
         }
-        if rng.chance(variety) {
-            next.trigger = Part::draw(rng, &context);
+        if rng.chance(chance) {
+            next.trigger = Trigger::draw(rng, &context);
         }
-        if rng.chance(variety) {
-            next.targets = Part::draw(rng, &context);
+        if rng.chance(chance) {
+            next.targets = Targets::draw(rng, &context);
         }
-        if rng.chance(variety) {
-            next.length = Part::draw(rng, &context);
+        if rng.chance(chance) {
+            next.length = durations::draw_length(rng, &context);
         }
     }
 
-    /// Most files are opened only at a start, so damage needs a restart.
-    fn prepare(&mut self, index: usize) {
-        let Series { next, armed_at, .. } = self.series[index];
-        if let Some(peer) = self.scope.restart_for(next.fault, &mut self.rng) {
-            self.commands.push((armed_at, Command::Inject(Injection::REBOOT, peer)));
+    /// Schedules a reboot if a sequence's next choice damages a file. Damage strikes when a file is opened, and a
+    /// server opens most files only at its start.
+    fn schedule_reboot_for_damage(&mut self, index: usize) {
+        let Sequence { next, armed_at, .. } = self.sequences[index];
+        if let Some(target) = self.scope.draw_host_to_reboot(&mut self.rng, next.fault) {
+            let command = Command::Inject { injection: Injection::REBOOT, target };
+            self.commands.push(ScheduledCommand { at: armed_at, command });
         }
     }
 }

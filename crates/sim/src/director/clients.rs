@@ -5,12 +5,12 @@ use rumormill_core::plan::Clients;
 use rumormill_core::time::nanos;
 
 use crate::draws::{log_uniform, part_of};
-use crate::steering::RunView;
+use crate::steering::{MovedWait, RunView};
 
 /// The chance that a later call of a burst goes to its peer.
 const AIMED_CHANCE: f64 = 0.5;
 
-/// The longest think time of a branch lies between these parts of the time of the calls.
+/// The longest think time of a branch lies between 1/150 and 1/5 of the clients' duration.
 const THINK_TIME: [u64; 2] = [150, 5];
 
 /// Calls without pauses between them, which a choice asks for.
@@ -21,21 +21,46 @@ pub(super) struct Burst {
     pub(super) calls: u32,
 }
 
+/// The error that the protocol has no operation for a client to call.
+#[derive(Debug, thiserror::Error)]
+#[error("the plan has clients, but the protocol does not implement Launch::operation")]
+pub(super) struct NoOperations;
+
+/// One client of the loop.
+#[derive(Clone, Copy)]
+struct Client {
+    /// The time of the next call. While a call is pending, this is the time at which the client gives up on it.
+    next_call: u64,
+    /// The id of the call in flight.
+    pending: Option<u64>,
+}
+
+impl Client {
+    const fn idle_until(next_call: u64) -> Self {
+        Self { next_call, pending: None }
+    }
+}
+
+/// The running clients of one [`Clients`] entry.
 #[derive(Clone)]
 pub(super) struct ActiveClients {
+    /// The period in which calls begin. A branch may end it before the plan does.
     from: u64,
     until: u64,
+    /// The planned length of that period.
     duration: u64,
     timeout: u64,
+    /// The peers that get the calls.
     peers: Vec<u32>,
     /// Whether the peers are client programs, each of which performs one call at a time.
     are_programs: bool,
-    /// The maximum think time between two calls, drawn once per seed.
-    pause: u64,
-    /// For each client: the time of its next call, and the id of its pending operation.
-    clients: Vec<(u64, Option<u64>)>,
-    /// What is left of the latest burst, and whether its first call has been made.
-    burst: Option<(Burst, bool)>,
+    /// The longest pause between two calls of a client, drawn once per seed.
+    think_time_max: u64,
+    clients: Vec<Client>,
+    /// The calls that are left of the latest burst.
+    burst: Option<Burst>,
+    /// Whether the first call of that burst has been made.
+    has_burst_begun: bool,
     rng: Rng,
 }
 
@@ -48,87 +73,116 @@ impl ActiveClients {
             duration: nanos(clients.duration),
             timeout: nanos(clients.timeout),
             peers: clients.peers.resolve(seed, peers),
-            pause: 0,
-            clients: vec![(from, None); clients.count as usize],
+            think_time_max: 0,
+            clients: vec![Client::idle_until(from); clients.count as usize],
             burst: None,
+            has_burst_begun: false,
             rng: Rng::new(seed),
         }
     }
 
+    /// Draws the think time and the calls from a new seed, from `time` on.
     pub(super) fn reseed(&mut self, seed: u64, time: u64) {
         self.rng = Rng::new(seed);
-        self.pause = log_uniform(&mut self.rng, self.duration / 200, self.duration / 10);
-        self.reschedule(time);
+        self.think_time_max = log_uniform(&mut self.rng, self.duration / 200, self.duration / 10);
+        self.reschedule_idle_clients(time);
     }
 
-    /// Draws the think time of a branch.
-    pub(super) fn vary_pace(&mut self, time: u64) {
-        self.pause = part_of(&mut self.rng, self.duration, THINK_TIME);
-        self.reschedule(time);
+    /// Draws the think time again, from the range for branches.
+    pub(super) fn draw_think_time_of_branch(&mut self, time: u64) {
+        self.think_time_max = part_of(&mut self.rng, self.duration, THINK_TIME);
+        self.reschedule_idle_clients(time);
     }
 
-    /// Ends the calls as much earlier as the faults have ended, at `time`. Returns the old and the new end of the waiting.
-    pub(super) fn end_earlier(&mut self, time: u64, by: u64) -> Option<(u64, u64)> {
-        let [old, new] = [self.until, self.until.saturating_sub(by).max(time)];
-        (self.from < time && new < old).then(|| {
-            self.until = new;
-            (old + self.timeout, new + self.timeout)
-        })
+    /// Ends the calls `by` nanoseconds earlier, but not before `time`. Returns how that moves the wait for the last
+    /// reply, or `None` if the calls have not begun or are already over.
+    pub(super) fn end_earlier(&mut self, time: u64, by: u64) -> Option<MovedWait> {
+        let until = self.until.saturating_sub(by).max(time);
+        if time <= self.from || until >= self.until {
+            return None;
+        }
+        let wait = MovedWait { old: self.until + self.timeout, new: until + self.timeout };
+        self.until = until;
+        Some(wait)
     }
 
-    fn reschedule(&mut self, time: u64) {
-        for (next, _) in self.clients.iter_mut().filter(|(_, waiting)| waiting.is_none()) {
-            *next = time.max(self.from) + self.rng.below(self.pause);
+    fn reschedule_idle_clients(&mut self, time: u64) {
+        for client in &mut self.clients {
+            if client.pending.is_none() {
+                client.next_call = time.max(self.from) + self.rng.below(self.think_time_max);
+            }
         }
     }
 
-    /// Begins a burst with a client that is idle, or else with the next to become so. None gets a second call in flight.
-    pub(super) fn hurry(&mut self, time: u64, burst: Burst) {
-        self.burst = Some((burst, false));
-        let mut idle = self.clients.iter_mut().filter(|(next, waiting)| waiting.is_none() && *next < self.until);
-        if let Some((next, _)) = idle.next() {
-            *next = time.max(self.from);
+    /// Begins a burst with a client that is idle, or else with the next one that becomes idle. No client gets a second
+    /// call in flight.
+    pub(super) fn begin_burst(&mut self, time: u64, burst: Burst) {
+        self.burst = Some(burst);
+        self.has_burst_begun = false;
+        let idle = self.clients.iter_mut().find(|client| client.pending.is_none() && client.next_call < self.until);
+        if let Some(client) = idle {
+            client.next_call = time.max(self.from);
         }
     }
 
+    /// Returns the time of the next call.
     pub(super) fn due(&self) -> Option<u64> {
-        self.clients.iter().map(|(next, _)| *next).filter(|next| *next < self.until).min()
+        self.clients.iter().map(|client| client.next_call).filter(|next| *next < self.until).min()
     }
 
-    /// Issues the due calls through `call`, which returns an operation id. Returns `None` if the protocol has no
-    /// operations.
+    /// Makes the due calls through `call`, which gets the peer to call and returns the id of the operation.
     pub(super) fn wake(
         &mut self,
         time: u64,
         run_view: &dyn RunView,
-        call: &mut dyn FnMut(u32, &mut Rng) -> Option<u64>,
-    ) -> Option<()> {
-        self.pause = run_view.think_time().map_or(self.pause, |mean| nanos(mean).saturating_mul(2).max(1));
-        let has_own_peer = self.are_programs && self.clients.len() >= self.peers.len();
-        let is_due = |(next, _): &(u64, _)| *next <= time && *next < self.until;
-        for (index, client) in self.clients.iter_mut().enumerate().filter(|(_, client)| is_due(client)) {
-            let mut drawn = self.rng.choose(&self.peers);
-            if let Some((Burst { peer, calls }, has_begun)) = self.burst.take() {
-                let is_aimed = !has_begun || self.rng.chance(AIMED_CHANCE);
-                drawn = self.peers.iter().find(|client| is_aimed && **client == peer).or(drawn);
-                self.burst = (calls > 1).then(|| (Burst { peer, calls: calls - 1 }, true));
-            }
-            let called = if has_own_peer { self.peers.iter().cycle().nth(index) } else { drawn };
-            // A connection to a peer that is down is refused at once.
-            let Some(&peer) = called.filter(|&&peer| run_view.is_up(peer)) else {
-                *client = (time + 1 + self.rng.below(self.pause), None);
-                continue;
-            };
-            *client = (time + self.timeout, None);
-            client.1 = Some(call(peer, &mut self.rng)?);
+        call: &mut dyn FnMut(u32, &mut Rng) -> Result<u64, NoOperations>,
+    ) -> Result<(), NoOperations> {
+        if let Some(mean) = run_view.think_time() {
+            self.think_time_max = nanos(mean).saturating_mul(2).max(1);
         }
-        Some(())
+        for index in 0..self.clients.len() {
+            let next_call = self.clients[index].next_call;
+            if next_call > time || next_call >= self.until {
+                continue;
+            }
+            match self.draw_callee(index) {
+                Some(peer) if run_view.is_up(peer) => {
+                    let client = &mut self.clients[index];
+                    *client = Client::idle_until(time + self.timeout);
+                    client.pending = Some(call(peer, &mut self.rng)?);
+                }
+                // A connection to a peer that is down is refused at once.
+                _ => self.clients[index] = Client::idle_until(time + 1 + self.rng.below(self.think_time_max)),
+            }
+        }
+        Ok(())
     }
 
+    /// Draws the peer that the client at `index` calls next, and counts the call as one of the burst.
+    fn draw_callee(&mut self, index: usize) -> Option<u32> {
+        let mut callee = self.rng.choose(&self.peers).copied();
+        if let Some(Burst { peer, calls }) = self.burst.take() {
+            let is_aimed = !self.has_burst_begun || self.rng.chance(AIMED_CHANCE);
+            if is_aimed && self.peers.contains(&peer) {
+                callee = Some(peer);
+            }
+            self.has_burst_begun = true;
+            if calls > 1 {
+                self.burst = Some(Burst { peer, calls: calls - 1 });
+            }
+        }
+        // If there are enough clients for all programs, each client keeps to one of them.
+        if self.are_programs && self.clients.len() >= self.peers.len() {
+            return self.peers.iter().cycle().nth(index).copied();
+        }
+        callee
+    }
+
+    /// Schedules the next call of the client whose call `id` has ended.
     pub(super) fn completed(&mut self, time: u64, id: u64) {
-        if let Some(client) = self.clients.iter_mut().find(|(_, waiting)| *waiting == Some(id)) {
-            let pause = if self.burst.is_some() { 0 } else { self.rng.below(self.pause) };
-            *client = (time + 1 + pause, None);
+        if let Some(client) = self.clients.iter_mut().find(|client| client.pending == Some(id)) {
+            let pause = if self.burst.is_some() { 0 } else { self.rng.below(self.think_time_max) };
+            *client = Client::idle_until(time + 1 + pause);
         }
     }
 }

@@ -1,7 +1,7 @@
-//! Ghosts: delayed or duplicated messages whose time of delivery is decided later, by what happens in the run.
+//! Deferred messages: delayed or duplicated messages whose time of delivery depends on what happens later in the run.
 //!
-//! A ghost enters the timeline as an ordinary `DelayNext` or `DuplicateNext` with a provisional delay. The shard keeps
-//! the message, and corrects that delay when the ghost is released. So a concrete plan needs no other kind of fault.
+//! A deferred message enters the timeline as an ordinary `DelayNext` or `DuplicateNext` with a provisional delay. The
+//! shard keeps the message, and corrects that delay at the release. So a concrete plan needs no other kind of fault.
 
 use std::time::Duration;
 
@@ -10,16 +10,21 @@ use rumormill_core::plan::Intercept;
 use rumormill_core::rng::mix;
 
 use crate::peers::Sparse;
-use crate::steering::{GhostCommand, InFlight, RunView};
+use crate::steering::{Deferral, InFlight, RunView};
 
-/// The chances that an event releases a ghost that waits for a rare one.
-const RELEASE_WITHOUT_SIGNAL: f64 = 0.5;
+/// The chance that a restart of the receiver releases a message that waits for a rare event.
+const RELEASE_AT_RESTART: f64 = 0.5;
+
+/// The chance that a rare signal of the receiver releases such a message.
 const RELEASE_AT_RARE_SIGNAL: f64 = 0.25;
 
-/// The interval between ghosts that are due at the same time, in nanoseconds.
-const SHORT: u64 = 1_000;
+/// The interval between messages that are due at the same time, in nanoseconds.
+const SPACING: u64 = 1_000;
 
-/// What a ghost waits for once it is ready.
+/// The due time of a message whose awaited event has not occurred.
+const UNSCHEDULED: u64 = u64::MAX;
+
+/// What a deferred message waits for once it is ready.
 #[derive(Clone, Copy)]
 pub(super) enum WaitsFor {
     Nothing,
@@ -30,13 +35,13 @@ pub(super) enum WaitsFor {
     RareEvent,
 }
 
-/// The rule for when a ghost is delivered.
+/// The rule for when a deferred message is delivered.
 #[derive(Clone, Copy)]
 pub(super) struct Release {
-    /// The earliest time.
+    /// The earliest time of delivery.
     pub(super) ready: u64,
     pub(super) waits_for: WaitsFor,
-    /// Whether the awaited signal makes the receiver restart, so that the ghost meets only what it has made durable.
+    /// Whether the awaited signal makes the receiver restart, so that the message meets only durable state.
     pub(super) reboots: bool,
     /// The longest time from the awaited event to the delivery.
     pub(super) spread: u64,
@@ -47,89 +52,105 @@ pub(super) struct Release {
 }
 
 #[derive(Clone)]
-struct Ghost {
+struct DeferredMessage {
     id: u64,
     flight: InFlight,
     release: Release,
-    /// The time of delivery, or `u64::MAX` while the awaited event has not occurred.
+    /// The time of delivery, or [`UNSCHEDULED`].
     due: u64,
 }
 
-/// The ghosts of one nemesis that have not been released.
+/// The deferred messages of one nemesis that have not been released.
 #[derive(Clone)]
-pub(super) struct Ghosts {
-    waiting: Vec<Ghost>,
-    /// The minimum of `due` over all waiting ghosts.
+pub(super) struct DeferredMessages {
+    waiting: Vec<DeferredMessage>,
+    /// The minimum of `due` over all waiting messages.
     first_due: u64,
-    /// The time at which all remaining ghosts are released, and the latest to which a turn can move that.
+    /// The time at which all remaining messages are released.
     pub(super) deadline: u64,
+    /// The latest time to which a turn can move the deadline.
     deadline_max: u64,
-    /// No ghost is released before this time.
+    /// No message is released before this time.
     not_before: u64,
-    /// How often each peer has given each signal while there were ghosts.
+    /// How often each peer has given each signal while messages were waiting.
     occurrences: Sparse<f64>,
-    pub(super) commands: Vec<GhostCommand>,
+    /// The instructions that the shard has not taken yet.
+    pub(super) deferrals: Vec<Deferral>,
 }
 
-impl Ghosts {
+impl DeferredMessages {
     pub(super) fn until(deadline: u64) -> Self {
         Self {
-            waiting: Default::default(),
-            first_due: u64::MAX,
+            waiting: Vec::new(),
+            first_due: UNSCHEDULED,
             deadline,
             deadline_max: deadline,
             not_before: 0,
             occurrences: Sparse::default(),
-            commands: Default::default(),
+            deferrals: Vec::new(),
         }
     }
 
+    /// Defers a message, or a copy of it if `is_duplicate`.
     pub(super) fn capture(&mut self, rng: &mut Rng, flight: InFlight, is_duplicate: bool, mut release: Release) {
         release.ready = release.ready.max(flight.arrives + 1);
-        // This delay stays in the plan only if the run ends first, so it must not end before the ghost's release.
+        // This delay stays in the plan only if the run ends first, so it must not end before the message's release.
         let delay = Duration::from_nanos(self.deadline_max.saturating_sub(flight.arrives)) + Duration::from_millis(10);
         let action = if is_duplicate { Intercept::DuplicateNext(delay) } else { Intercept::DelayNext(delay) };
         let id = rng.next_u64();
-        self.commands.push(GhostCommand::Capture { id, at: flight.arrives, fault: flight.intercept(action) });
+        self.deferrals.push(Deferral::Capture { id, at: flight.arrives, fault: flight.intercept(action) });
         let due = match release.waits_for {
             WaitsFor::Nothing => release.ready + rng.below(release.spread + 1),
-            _ => u64::MAX,
+            _ => UNSCHEDULED,
         };
         self.first_due = self.first_due.min(due);
-        self.waiting.push(Ghost { id, flight, release, due });
+        self.waiting.push(DeferredMessage { id, flight, release, due });
     }
 
-    /// Schedules the ghosts that wait for a signal of `peer`, identified by its hash. `None` stands for a restart.
-    /// Returns whether the peer is to restart at once.
-    pub(super) fn signal(&mut self, rng: &mut Rng, time: u64, peer: u32, signal: Option<u64>) -> bool {
+    /// Schedules the messages that wait for an event of `peer`. `signal` is the hash of a signal, or `None` for a
+    /// restart. Returns whether the peer is to reboot at once.
+    pub(super) fn on_event(&mut self, rng: &mut Rng, time: u64, peer: u32, signal: Option<u64>) -> bool {
         if self.waiting.is_empty() {
             return false;
         }
+        let chance_if_rare = match signal {
+            None => RELEASE_AT_RESTART,
+            Some(signal) if self.draw_is_rare(rng, peer, signal) => RELEASE_AT_RARE_SIGNAL,
+            Some(_) => 0.0,
+        };
         let mut reboots = false;
-        // The probability that this event releases a ghost that waits for a rare one.
-        let probability = signal.map_or(RELEASE_WITHOUT_SIGNAL, |signal| {
-            let count = self.occurrences.entry(signal ^ mix(peer.into())).or_default();
-            *count += 1.0;
-            if rng.chance(1.0 / *count) { RELEASE_AT_RARE_SIGNAL } else { 0.0 }
-        });
-        for Ghost { flight, release, due, .. } in &mut self.waiting {
-            let mut is_awaited = || match release.waits_for {
+        for DeferredMessage { flight, release, due, .. } in &mut self.waiting {
+            if peer != flight.to || *due != UNSCHEDULED || time < release.ready {
+                continue;
+            }
+            let is_awaited = match release.waits_for {
                 WaitsFor::Nothing => false,
                 WaitsFor::Signal(salt) => mix(salt ^ signal.unwrap_or(0)).is_multiple_of(3),
-                WaitsFor::RareEvent => probability > 0.0 && rng.chance(probability),
+                WaitsFor::RareEvent => chance_if_rare > 0.0 && rng.chance(chance_if_rare),
             };
-            if peer == flight.to && *due == u64::MAX && time >= release.ready && is_awaited() {
-                reboots |= std::mem::take(&mut release.reboots) && signal.is_some();
-                *due = time + if reboots { SHORT } else { 1 } + rng.below(release.spread + 1);
-                self.first_due = self.first_due.min(*due);
+            if !is_awaited {
+                continue;
             }
+            reboots |= release.reboots && signal.is_some();
+            // The repeats of the message cause no further reboot.
+            release.reboots = false;
+            let wait = if reboots { SPACING } else { 1 };
+            *due = time + wait + rng.below(release.spread + 1);
+            self.first_due = self.first_due.min(*due);
         }
         reboots
     }
 
-    /// Delivers all ghosts just after `time`, whatever they wait for.
-    pub(super) fn hasten(&mut self, time: u64) {
-        for Ghost { flight, due, .. } in &mut self.waiting {
+    /// Counts a peer's signal, and draws whether it is rare. The nth occurrence is rare with the chance 1/n.
+    fn draw_is_rare(&mut self, rng: &mut Rng, peer: u32, signal: u64) -> bool {
+        let count = self.occurrences.entry(signal ^ mix(peer.into())).or_default();
+        *count += 1.0;
+        rng.chance(1.0 / *count)
+    }
+
+    /// Schedules all messages for just after `time`, whatever they wait for.
+    pub(super) fn release_all_after(&mut self, time: u64) {
+        for DeferredMessage { flight, due, .. } in &mut self.waiting {
             *due = (*due).min(time.max(flight.arrives) + 1);
             self.first_due = self.first_due.min(*due);
         }
@@ -139,23 +160,30 @@ impl Ghosts {
         self.waiting.is_empty()
     }
 
+    /// Returns the time of the next release.
     pub(super) fn due(&self) -> Option<u64> {
-        (!self.waiting.is_empty()).then(|| self.first_due.min(self.deadline).max(self.not_before))
+        if self.waiting.is_empty() { None } else { Some(self.release_time(self.first_due)) }
     }
 
-    /// Releases the oldest ghost that is due.
+    /// Returns when a message with this due time is really released.
+    fn release_time(&self, due: u64) -> u64 {
+        due.min(self.deadline).max(self.not_before)
+    }
+
+    /// Releases the oldest message that is due, and defers a copy if the message is to be repeated.
     pub(super) fn wake(&mut self, rng: &mut Rng, time: u64, run_view: &dyn RunView) {
-        let is_due = |ghost: &Ghost| ghost.due.min(self.deadline).max(self.not_before) <= time;
-        let Some(place) = self.waiting.iter().position(is_due) else { return };
-        self.not_before = time + SHORT;
+        let Some(index) = self.waiting.iter().position(|message| self.release_time(message.due) <= time) else {
+            return;
+        };
+        self.not_before = time + SPACING;
         // Simultaneous events of one source run in the order of their scheduling, and the concrete plan schedules the
-        // ghost earlier than this run does. Avoid such a tie, which could give the two runs different orders.
-        if run_view.is_pending(time, self.waiting[place].flight.from) {
+        // message earlier than this run does. So the release waits, or the two runs could have different orders.
+        if run_view.is_pending(time, self.waiting[index].flight.from) {
             return;
         }
-        let Ghost { id, flight, release, .. } = self.waiting.remove(place);
-        self.first_due = self.waiting.iter().map(|ghost| ghost.due).min().unwrap_or(u64::MAX);
-        self.commands.push(GhostCommand::Release { id, time });
+        let DeferredMessage { id, flight, release, .. } = self.waiting.remove(index);
+        self.first_due = self.waiting.iter().map(|message| message.due).min().unwrap_or(UNSCHEDULED);
+        self.deferrals.push(Deferral::Release { id, time });
         if release.repeats > 0 && time < self.deadline {
             let ready = time + rng.below(release.pause + 1);
             let repeats = release.repeats - 1;

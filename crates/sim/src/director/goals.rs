@@ -17,7 +17,8 @@ const KEYS_MAX: usize = 32;
 /// The number of operations that are drawn to learn what a workload has, or to find one of a kind.
 const SAMPLES: usize = 48;
 
-/// A queue can seem empty while a broker has yet to deliver, so it is drained after this many such answers in a row.
+/// A queue counts as drained after this many empty answers in a row. One is not enough, because a queue can seem
+/// empty while a broker has yet to deliver.
 const EMPTIES: u32 = 4;
 
 /// Something that must succeed. `has_succeeded` says whether it has earlier in the run.
@@ -25,10 +26,10 @@ const EMPTIES: u32 = 4;
 pub(super) enum Goal {
     /// A read, as the text that follows its id.
     Read { operation: String, has_succeeded: bool },
-    /// One operation of any of these kinds. They take turns, because some may fail for good, such as a `cas`.
+    /// One operation of any of these kinds. The kinds alternate, because some may fail for good, such as a `cas`.
     Other { kinds: Vec<String>, has_succeeded: bool },
-    /// Any operation at a peer that has served before. It is also offered a `read` that it has answered, since it may
-    /// have only some of the keys.
+    /// Any operation at a peer that has served before. Every other round repeats a `read` that the peer has answered,
+    /// since it may have only some of the keys.
     Server { peer: u32, read: Option<String> },
     /// Dequeues until a queue has been empty this many more times, and at most `elements_left` elements.
     Drain { dequeue: String, empties_left: u32, elements_left: usize },
@@ -59,7 +60,7 @@ impl Goal {
         *empties_left == 0 || *elements_left == 0
     }
 
-    /// Whether it drains a queue whose last answer was that it is empty.
+    /// Whether the goal is to drain a queue whose last answer was that it is empty.
     pub(super) const fn has_found_nothing(&self) -> bool {
         matches!(self, Self::Drain { empties_left: ..EMPTIES, .. })
     }
@@ -74,16 +75,25 @@ impl Goal {
                 Some(ClientCall { id, operation }.to_string())
             }
             Self::Other { kinds, .. } if !kinds.is_empty() => {
-                let mut drawn = (0..SAMPLES).map_while(|_| run_view.operation(rng, id));
-                let wanted = drawn.find(|text| kind_of(operation_of(text)) == kinds[round % kinds.len()]);
-                wanted.or_else(|| run_view.operation(rng, id))
+                draw_operation_of_kind(&kinds[round % kinds.len()], id, rng, run_view)
             }
             _ => run_view.operation(rng, id),
         }
     }
 }
 
-/// Whether it is the call of the `queue` workload that takes an element.
+/// Draws operations until one is of this kind. After [`SAMPLES`] tries, any operation will do.
+fn draw_operation_of_kind(kind: &str, id: u64, rng: &mut Rng, run_view: &dyn RunView) -> Option<String> {
+    for _ in 0..SAMPLES {
+        let Some(text) = run_view.operation(rng, id) else { break };
+        if kind_of(operation_of(&text)) == kind {
+            return Some(text);
+        }
+    }
+    run_view.operation(rng, id)
+}
+
+/// Whether an operation is the call of the `queue` workload that takes an element.
 fn is_dequeue(operation: &str) -> bool {
     verb_of(operation) == "dequeue" && operation.ends_with(r#"dequeue","value":null}"#)
 }
@@ -94,76 +104,173 @@ pub(super) fn last_id(requests: &[&str]) -> u64 {
     ids.fold(requests.len() as u64, u64::max).min(u64::MAX >> 2)
 }
 
-/// Plans reads of what the `requests` have touched, one other operation, a success at each server, and the same reads again.
-/// The first reads show a loss before an update can hide it, and the last ones let a checker judge the updates.
-/// Both times each read is made `repeats` times in a row, and all follow a pause for `convergence`.
-pub(super) fn plan(
-    requests: &[&str],
-    declared: &[String],
-    (repeats, convergence): (usize, Option<Duration>),
-    answers: &Answers,
-    rng: &mut Rng,
-    run_view: &dyn RunView,
-) -> VecDeque<Goal> {
-    let succeeded = &answers.peer_of;
-    let calls: Vec<(u64, &str)> = requests
-        .iter()
-        .rev()
-        .filter_map(|text| ClientCall::parse(text))
-        .map(|call| (call.id, call.operation))
-        .collect();
-    let successes = || calls.iter().filter(|(id, _)| succeeded.contains_key(id)).map(|(_, operation)| *operation);
-    // A workload may derive keys from ids, so the samples have the ids of earlier calls.
-    let sample = |index: usize| run_view.operation(rng, calls.get(index % calls.len().max(1)).map_or(1, |call| call.0));
-    let samples: Vec<String> = (0..SAMPLES).map_while(sample).collect();
-
-    let sampled = samples.iter().filter_map(|text| ClientCall::parse(text)).map(|call| (call.id, call.operation));
-    let mut seen = BTreeSet::new();
-    let reads =
-        calls.iter().copied().chain(sampled).map(|(_, text)| text).filter(|text| seen.insert(*text) && is_read(text));
-    let read =
-        |text: &str| Goal::Read { operation: text.into(), has_succeeded: successes().any(|other| other == text) };
-    let mut reads: Vec<Goal> = reads.take(if declared.is_empty() { READS_MAX } else { 0 }).map(read).collect();
-    let transactions =
-        BTreeSet::from_iter(calls.iter().map(|(_, text)| kind_of(text)).filter(|kind| verb_of(kind) == "txn"));
-    let transactions = transactions.iter().filter_map(|f| read_only_transaction(f, &calls));
-    let required = declared.iter().cloned().chain(transactions);
-    reads.extend(required.map(|operation| Goal::Read { operation, has_succeeded: !succeeded.is_empty() }));
-
-    // Each dequeue with an unknown outcome excuses one lost element, so other calls find out whether the queue is back.
-    let operations = calls.iter().map(|(_, text)| *text).chain(samples.iter().map(|text| operation_of(text)));
-    let drain = BTreeSet::from_iter(operations.filter(|text| is_dequeue(text))).into_iter().map(|dequeue| {
-        Goal::Drain { dequeue: dequeue.into(), empties_left: EMPTIES, elements_left: 2 * (calls.len() + SAMPLES) }
-    });
-    let others = samples.iter().map(|text| operation_of(text)).filter(|text| !is_read(text) && !is_dequeue(text));
-    let kinds = Vec::from_iter(others.map(kind_of).collect::<BTreeSet<_>>());
-    let has_succeeded = !succeeded.is_empty() && (calls.is_empty() || successes().any(|text| !is_read(text)));
-    let other = (reads.is_empty() || !kinds.is_empty()).then_some(Goal::Other { kinds, has_succeeded });
-    let read_at = |peer| calls.iter().find(|(id, text)| succeeded.get(id) == Some(&peer) && is_read(text));
-    let server = |peer| Goal::Server { peer, read: read_at(peer).map(|(_, text)| text.to_string()) };
-    let servers = answers.servers().into_iter().map(server);
-    let reads = reads.into_iter().flat_map(|read| {
-        let is_own =
-            matches!(&read, Goal::Read { operation, .. } if declared.contains(operation) && !is_read(operation));
-        // A workload's own final call, such as a comparison of all replicas, chooses its servers.
-        std::iter::repeat_n(read, if is_own { 1 } else { repeats })
-    });
-    let reads = convergence.map(Goal::Converge).into_iter().chain(reads);
-    reads.clone().chain(other).chain(servers).chain(reads).chain(drain).collect()
+/// What the goals of the final reads are planned from.
+pub(super) struct Planner<'a> {
+    /// The id and the operation of each call so far, newest first.
+    calls: Vec<(u64, &'a str)>,
+    /// The texts of calls that have been drawn from the workload, but not made.
+    samples: Vec<String>,
+    /// The reads that the workload asks for.
+    declared: &'a [String],
+    answers: &'a Answers,
 }
 
-/// Returns a transaction that reads the keys of calls such as `{"f":"txn","value":[["append",1,7]]}`.
-fn read_only_transaction(f: &str, calls: &[(u64, &str)]) -> Option<String> {
-    let transactions = calls.iter().filter_map(|(_, text)| serde_json::from_str::<Value>(text).ok());
-    let steps =
-        transactions.filter(|call| call["f"] == f).filter_map(|call| call["value"].as_array().cloned()).flatten();
-    let mut reads: Vec<Value> = Vec::new();
-    for step in steps.take(8 * KEYS_MAX) {
-        // Elle's workloads abbreviate their steps, and `multi-register` does not.
-        let read = json!([if step[0] == "read" || step[0] == "write" { "read" } else { "r" }, step[1], null]);
-        if reads.len() < KEYS_MAX && !reads.contains(&read) {
-            reads.push(read);
+impl<'a> Planner<'a> {
+    /// Parses the `requests` so far, and draws samples of the workload's operations.
+    pub(super) fn new(
+        requests: &[&'a str],
+        declared: &'a [String],
+        answers: &'a Answers,
+        rng: &mut Rng,
+        run_view: &dyn RunView,
+    ) -> Self {
+        let parsed = requests.iter().rev().filter_map(|text| ClientCall::parse(text));
+        let calls: Vec<(u64, &str)> = parsed.map(|call| (call.id, call.operation)).collect();
+        let mut samples = Vec::new();
+        for index in 0..SAMPLES {
+            // A workload may derive keys from ids, so the samples have the ids of earlier calls.
+            let id = if calls.is_empty() { 1 } else { calls[index % calls.len()].0 };
+            let Some(text) = run_view.operation(rng, id) else { break };
+            samples.push(text);
         }
+        Self { calls, samples, declared, answers }
     }
-    (!reads.is_empty()).then(|| json!({ "f": f, "value": reads }).to_string())
+
+    /// Plans reads of what the calls have touched, one other operation, a success at each server, the same reads again,
+    /// and the draining of queues.
+    ///
+    /// The first reads show a loss before an update can hide it, and the last ones let a checker judge the updates.
+    /// Both times, the reads follow a pause for `convergence`, and each is made `repeats` times in a row.
+    pub(super) fn plan(&self, repeats: usize, convergence: Option<Duration>) -> VecDeque<Goal> {
+        let reads = self.reads();
+        let other = self.other_operation(!reads.is_empty());
+        let mut reading = Vec::from_iter(convergence.map(Goal::Converge));
+        for read in reads {
+            let times = if self.chooses_its_servers(&read) { 1 } else { repeats };
+            reading.extend(std::iter::repeat_n(read, times));
+        }
+
+        let mut goals = VecDeque::from(reading.clone());
+        goals.extend(other);
+        for peer in self.answers.servers() {
+            goals.push_back(Goal::Server { peer, read: self.last_read_at(peer) });
+        }
+        goals.extend(reading);
+        // Each dequeue with an unknown outcome excuses one lost element. So the drains come last, when other calls have
+        // shown that the queue is back.
+        goals.extend(self.drains());
+        goals
+    }
+
+    /// Returns the operations of the calls so far, newest first.
+    fn called(&self) -> impl Iterator<Item = &str> {
+        self.calls.iter().map(|(_, operation)| *operation)
+    }
+
+    /// Returns the operations of the calls that have succeeded.
+    fn succeeded(&self) -> impl Iterator<Item = &str> {
+        self.calls.iter().filter(|(id, _)| self.answers.peer_of.contains_key(id)).map(|(_, operation)| *operation)
+    }
+
+    /// Returns the operations of the samples.
+    fn sampled(&self) -> impl Iterator<Item = &str> {
+        self.samples.iter().map(|text| operation_of(text))
+    }
+
+    fn has_any_success(&self) -> bool {
+        !self.answers.peer_of.is_empty()
+    }
+
+    /// Returns the declared reads, or else guessed ones, and a read-only transaction for each kind of transaction.
+    fn reads(&self) -> Vec<Goal> {
+        let mut reads = if self.declared.is_empty() { self.guessed_reads() } else { Vec::new() };
+        let has_succeeded = self.has_any_success();
+        for operation in self.declared {
+            reads.push(Goal::Read { operation: operation.clone(), has_succeeded });
+        }
+        let transactions: BTreeSet<_> = self.called().map(kind_of).filter(|kind| verb_of(kind) == "txn").collect();
+        for kind in &transactions {
+            if let Some(operation) = self.read_only_transaction(kind) {
+                reads.push(Goal::Read { operation, has_succeeded });
+            }
+        }
+        reads
+    }
+
+    /// Returns the latest distinct reads among the calls, followed by those among the samples.
+    fn guessed_reads(&self) -> Vec<Goal> {
+        let sampled = self.samples.iter().filter_map(|text| ClientCall::parse(text)).map(|call| call.operation);
+        let mut seen = BTreeSet::new();
+        let mut reads = Vec::new();
+        for operation in self.called().chain(sampled) {
+            if seen.insert(operation) && is_read(operation) {
+                let has_succeeded = self.succeeded().any(|other| other == operation);
+                reads.push(Goal::Read { operation: operation.into(), has_succeeded });
+                if reads.len() == READS_MAX {
+                    break;
+                }
+            }
+        }
+        reads
+    }
+
+    /// Returns a transaction of the kind `f` that reads the keys of calls such as
+    /// `{"f":"txn","value":[["append",1,7]]}`.
+    fn read_only_transaction(&self, f: &str) -> Option<String> {
+        let parsed = self.called().filter_map(|operation| serde_json::from_str::<Value>(operation).ok());
+        let transactions = parsed.filter(|call| call["f"] == f);
+        let steps = transactions.filter_map(|call| call["value"].as_array().cloned()).flatten();
+        let mut reads: Vec<Value> = Vec::new();
+        for step in steps.take(8 * KEYS_MAX) {
+            // Elle's workloads abbreviate their steps, and `multi-register` does not.
+            let verb = if step[0] == "read" || step[0] == "write" { "read" } else { "r" };
+            let read = json!([verb, step[1], null]);
+            if reads.len() < KEYS_MAX && !reads.contains(&read) {
+                reads.push(read);
+            }
+        }
+        if reads.is_empty() {
+            return None;
+        }
+        Some(json!({ "f": f, "value": reads }).to_string())
+    }
+
+    /// Whether a goal is a workload's own final call, such as a comparison of all replicas. Such a call chooses its
+    /// servers itself, so it needs no repeats.
+    fn chooses_its_servers(&self, goal: &Goal) -> bool {
+        matches!(goal, Goal::Read { operation, .. } if self.declared.contains(operation) && !is_read(operation))
+    }
+
+    /// Returns the goal of one operation that neither reads nor dequeues. A workload with only reads needs none.
+    fn other_operation(&self, has_reads: bool) -> Option<Goal> {
+        let others = self.sampled().filter(|operation| !is_read(operation) && !is_dequeue(operation));
+        let kinds: BTreeSet<String> = others.map(kind_of).collect();
+        if has_reads && kinds.is_empty() {
+            return None;
+        }
+        let has_succeeded =
+            self.has_any_success() && (self.calls.is_empty() || self.succeeded().any(|operation| !is_read(operation)));
+        Some(Goal::Other { kinds: kinds.into_iter().collect(), has_succeeded })
+    }
+
+    /// Returns the latest read that this peer has answered.
+    fn last_read_at(&self, peer: u32) -> Option<String> {
+        for &(id, operation) in &self.calls {
+            if self.answers.peer_of.get(&id) == Some(&peer) && is_read(operation) {
+                return Some(operation.into());
+            }
+        }
+        None
+    }
+
+    /// Returns a goal for each queue of the workload.
+    fn drains(&self) -> impl Iterator<Item = Goal> {
+        let dequeues: BTreeSet<&str> = self.called().chain(self.sampled()).filter(|text| is_dequeue(text)).collect();
+        let elements_left = 2 * (self.calls.len() + SAMPLES);
+        dequeues.into_iter().map(move |dequeue| Goal::Drain {
+            dequeue: dequeue.into(),
+            empties_left: EMPTIES,
+            elements_left,
+        })
+    }
 }

@@ -10,42 +10,48 @@ use rumormill_core::plan::templates::FAULTS_STOPPED;
 
 use crate::steering::{Decided, RunView, one};
 
-/// How often it looks whether the faults have ended, in nanoseconds.
+/// The interval between two checks whether the faults have ended, in nanoseconds.
 const POLL: u64 = 20_000_000;
 
-/// A nemesis dates some of its faults back, by less than this.
+/// How much longer than asked a nemesis is suspended. A nemesis dates some of its faults back, by less than this.
 const MARGIN: u64 = 50_000_000;
 
+/// The requests for a time without faults.
 #[derive(Clone, Default)]
 pub(super) struct Quiet {
     /// The longest time for which each waiting host has asked.
     wanted: BTreeMap<u32, u64>,
+    /// The time of the next check.
     pub(super) due: Option<u64>,
     /// The time before which no nemesis may act.
     pub(super) until: u64,
 }
 
 impl Quiet {
+    /// Records a host's request for `length` nanoseconds without faults.
     pub(super) fn ask(&mut self, time: u64, peer: u32, length: u64) {
         let wanted = self.wanted.entry(peer).or_default();
         *wanted = length.max(*wanted);
-        self.look_later(time);
+        self.schedule_check(time);
     }
 
-    fn look_later(&mut self, time: u64) {
+    /// If a host is waiting, schedules a check, and suspends the nemeses for long enough to grant the request then.
+    fn schedule_check(&mut self, time: u64) {
         if let Some(longest) = self.wanted.values().max() {
             self.due.get_or_insert(time + POLL);
             self.until = self.until.max(time + POLL + longest + MARGIN);
         }
     }
 
+    /// Answers each waiting host whose time without faults begins now.
     pub(super) fn wake(&mut self, time: u64, run_view: &dyn RunView, answers: &mut Decided) {
-        if self.due.take_if(|due| *due <= time).is_some() {
-            let granted = self.wanted.extract_if(.., |_, length| run_view.is_calm(time..time + *length));
-            answers.extend(
-                granted.map(|(peer, _)| (time, Fault::Request { peers: one(peer), text: FAULTS_STOPPED.into() })),
-            );
-            self.look_later(time);
+        if self.due.is_none_or(|due| due > time) {
+            return;
         }
+        self.due = None;
+        for (peer, _) in self.wanted.extract_if(.., |_, length| run_view.is_calm(time..time + *length)) {
+            answers.push((time, Fault::Request { peers: one(peer), text: FAULTS_STOPPED.into() }));
+        }
+        self.schedule_check(time);
     }
 }

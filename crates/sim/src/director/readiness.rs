@@ -1,7 +1,7 @@
 //! Holds back a plan until its hosts are ready: see [`Fault::AwaitReady`].
 //!
-//! A concrete plan keeps the entry, at the time at which they were. So it repeats its run without any delay, and still
-//! waits if shrinking or a fix makes the hosts slower.
+//! A concrete plan keeps the entry, at the time at which the hosts were ready. So it repeats its run without any
+//! delay, and still waits if shrinking or a fix makes the hosts slower.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -21,6 +21,7 @@ use crate::steering::Decided;
 const LINES_MAX: usize = 12;
 const LINE_CHARS_MAX: usize = 500;
 
+/// The part of a plan that waits for hosts, and the hosts that it waits for.
 #[derive(Clone)]
 pub(crate) struct Readiness {
     /// The time of the entry that waits.
@@ -32,17 +33,33 @@ pub(crate) struct Readiness {
     pub(super) awaits_setup: bool,
     pub(super) is_compose_file: bool,
     /// The first command of a test template, until it starts.
-    pub(super) first: Option<Command>,
+    pub(super) first_command: Option<Command>,
     time_limit: Duration,
     /// The time limit, until it has passed.
     pub(super) deadline: Option<u64>,
 }
 
+/// A host that is not ready, with what an error must say if it never gets ready.
 #[derive(Clone, Default)]
 struct Starting {
-    /// The text of its last [`READY`] note.
+    /// What the host still waits for: the text of its last [`READY`] note.
     obstacle: String,
     last_lines: VecDeque<String>,
+}
+
+impl Starting {
+    /// Adds a line to the end of the log, of which only the last lines are kept.
+    fn log(&mut self, line: &str) {
+        if self.last_lines.len() == LINES_MAX {
+            self.last_lines.pop_front();
+        }
+        self.last_lines.push_back(line.chars().take(LINE_CHARS_MAX).collect());
+    }
+}
+
+/// Whether an entry has to wait for hosts that the plan awaits at the time `from`.
+fn is_held(timed: &Timed, from: Duration) -> bool {
+    timed.at >= from && !timed.fault.is_setting() && !matches!(timed.fault, Fault::FinalReads(_))
 }
 
 impl Readiness {
@@ -53,10 +70,7 @@ impl Readiness {
             _ => None,
         })?;
         let starting = peers.resolve(settings.seed, settings.peers).into_iter().map(|peer| (peer, Starting::default()));
-        let is_held = |timed: &mut &Timed| {
-            timed.at >= from && !timed.fault.is_setting() && !matches!(timed.fault, Fault::FinalReads(_))
-        };
-        let held = schedule.extract_if(.., is_held).cloned().collect();
+        let held = schedule.extract_if(.., |timed| is_held(timed, from)).cloned().collect();
         let time_limit = settings.time_limit;
         Some(Self {
             from,
@@ -64,7 +78,7 @@ impl Readiness {
             starting: starting.collect(),
             awaits_setup: false,
             is_compose_file: false,
-            first: None,
+            first_command: None,
             time_limit,
             deadline: Some(nanos(time_limit)),
         })
@@ -81,11 +95,10 @@ impl Readiness {
             (COMPLETED, Some(_)) if note.value == FIRST_CALL => _ = self.starting.remove(&peer),
             (SETUP_COMPLETE, _) => self.awaits_setup = false,
             (READY, Some(host)) => host.obstacle.clone_from(&note.text),
-            (name @ ("" | OUTPUT), Some(Starting { last_lines, .. })) => {
-                // Such a note begins with the rest of the previous line.
+            (name @ ("" | OUTPUT), Some(host)) => {
+                // An `OUTPUT` note begins with the rest of the previous line.
                 for line in note.text.split('\n').skip(usize::from(name == OUTPUT)) {
-                    last_lines.drain(..last_lines.len().saturating_sub(LINES_MAX - 1));
-                    last_lines.push_back(line.chars().take(LINE_CHARS_MAX).collect());
+                    host.log(line);
                 }
             }
             _ => {}
@@ -93,10 +106,11 @@ impl Readiness {
         if !self.starting.is_empty() || self.awaits_setup {
             return false;
         }
-        let Some(first) = self.first.take() else { return true };
-        calls.push((time + 1, call(&first, FIRST_CALL)));
-        self.starting
-            .insert(first.peer, Starting { obstacle: format!("{} has not ended", first.name), ..Starting::default() });
+        let Some(command) = self.first_command.take() else { return true };
+        calls.push((time + 1, call(&command, FIRST_CALL)));
+        // The command's host counts as starting until the command has ended.
+        let obstacle = format!("{} has not ended", command.name);
+        self.starting.insert(command.peer, Starting { obstacle, ..Starting::default() });
         false
     }
 
@@ -110,6 +124,7 @@ impl Readiness {
         until.max(nanos(self.from)) + nanos(delay)
     }
 
+    /// Returns the held entries, each `delay` later than planned.
     pub(super) fn delayed_by(&self, delay: Duration) -> impl Iterator<Item = Timed> {
         self.held.iter().map(move |timed| Timed { at: timed.at + delay, fault: timed.fault.clone() })
     }
@@ -117,26 +132,33 @@ impl Readiness {
     /// Returns an error if only the delay keeps the plan from ending in time, for which no program is to blame.
     pub(super) fn overrun(&self, delay: Duration) -> Option<String> {
         let end = self.held.iter().map(Timed::end).filter(|end| *end <= self.time_limit).max()? + delay;
-        let [ready, end_text, limit] = [self.from + delay, end, self.time_limit].map(span);
-        let how = self.how_to_wait();
-        (end > self.time_limit).then(|| {
-            format!(
-                "the hosts were ready at {ready}, so the plan lasts until {end_text}. Raise the time limit of \
-                 {limit}, with {how}"
-            )
-        })
+        if end <= self.time_limit {
+            return None;
+        }
+        Some(format!(
+            "the hosts were ready at {}, so the plan lasts until {}. Raise the time limit of {}, with {}",
+            span(self.from + delay),
+            span(end),
+            span(self.time_limit),
+            self.how_to_wait()
+        ))
     }
 
-    /// Returns the error for a host that is not ready at the time limit.
+    /// Returns the error for a host that is not ready at the time limit. Only the first call after the limit does so.
     pub(super) fn expire(&mut self, time: u64) -> Option<String> {
-        self.deadline.take_if(|deadline| *deadline <= time).map(|_| self.timeout())
+        if self.deadline? > time {
+            return None;
+        }
+        self.deadline = None;
+        Some(self.timeout_message())
     }
 
+    /// Returns the option with which a user raises the time limit.
     fn how_to_wait(&self) -> &'static str {
         if self.is_compose_file { "--start-within" } else { "stop = targets_met(within = ..)" }
     }
 
-    fn timeout(&self) -> String {
+    fn timeout_message(&self) -> String {
         let how = self.how_to_wait();
         let limit = span(self.time_limit);
         if self.starting.is_empty() && self.awaits_setup {

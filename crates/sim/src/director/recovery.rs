@@ -10,17 +10,19 @@ use rumormill_core::trace::{LABEL, RECOVERING};
 use crate::event::Observed;
 use crate::steering::RunView;
 
-/// How often it looks at the hosts, in nanoseconds.
+/// The interval between two checks of the hosts, in nanoseconds.
 const POLL: u64 = 100_000_000;
 
+/// The wait for the services' recovery, and the history of their health.
 #[derive(Clone)]
 pub(crate) struct Recovery {
     within: Duration,
     /// Whether the hosts know that the faults have ended.
     pub has_begun: bool,
     is_over: bool,
+    /// The hosts that have not recovered yet.
     recovering: BTreeSet<u32>,
-    /// The times at which a health has changed, by its host and by whether it is that of the host's tests.
+    /// The changes of health with their times. The key is the host, and whether the health is that of the host's tests.
     pub changes: BTreeMap<(u32, bool), Vec<(u64, Health)>>,
 }
 
@@ -41,21 +43,24 @@ impl Recovery {
         }
     }
 
-    /// Takes its next step, and returns when the one after that is due.
+    /// Takes the next step, and returns when the one after that is due, or `None` if the wait is over.
     pub(super) fn wake(&mut self, time: u64, run_view: &dyn RunView, entries: &mut Vec<Fault>) -> Option<u64> {
         if self.is_over {
             return None;
         }
-        // Nothing can be demanded if a fault stays for good.
-        let is_hopeless = || run_view.busy_until(time) < time && run_view.has_active_faults(time);
         if self.has_begun {
-            self.is_over = self.recovering.is_empty() || is_hopeless();
+            self.is_over = self.recovering.is_empty() || has_permanent_fault(time, run_view);
         } else if run_view.is_calm(time..u64::MAX) {
             self.has_begun = true;
             entries.push(Fault::Request { peers: Peers::All, text: FaultsEnded { within: self.within }.to_string() });
         } else {
-            self.is_over = is_hopeless();
+            self.is_over = has_permanent_fault(time, run_view);
         }
-        (!self.is_over).then_some(time + POLL)
+        if self.is_over { None } else { Some(time + POLL) }
     }
+}
+
+/// Whether a fault is active that nothing in the plan will end. No recovery can be demanded then.
+fn has_permanent_fault(time: u64, run_view: &dyn RunView) -> bool {
+    run_view.busy_until(time) < time && run_view.has_active_faults(time)
 }

@@ -12,10 +12,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::peers::Sparse;
 
-/// Bounds the memory for a server that names each file anew.
+/// The most samples of one run. The limit bounds the memory for a server that names each file anew.
 const SAMPLES_MAX: usize = 4096;
 
-/// One of a run's visits with the same site and context, and their number.
+/// One visit that stands for all of a run's visits with the same `key`.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Sample {
     pub(crate) site: Site,
@@ -23,9 +23,11 @@ pub(crate) struct Sample {
     pub(crate) peer: u32,
     /// A hash of the site and of the host's previous one, which tells a reply after a sync from one before it.
     pub(crate) key: u64,
+    /// The number of visits with this key.
     pub(crate) count: u64,
 }
 
+/// A sample of a run's visits.
 #[derive(Clone, Default)]
 pub(crate) struct Survey {
     samples: BTreeMap<u64, Sample>,
@@ -41,9 +43,10 @@ impl Survey {
         self.last_visits.get(&hash(&(peer, site))).copied()
     }
 
+    /// Records a visit.
     pub(super) fn add(&mut self, time: u64, peer: u32, site: &Site) {
         let key = hash(&(site, self.last_sites.get(&peer)));
-        // These sites change nothing, and would hide the one that matters.
+        // A passive site changes nothing, and would hide the previous site that matters.
         if !site.kind().is_passive() {
             self.last_sites.insert(peer, hash(site));
         }
@@ -52,12 +55,12 @@ impl Survey {
         if last_visit == time || self.samples.len() >= SAMPLES_MAX {
             return;
         }
-        let fresh = |count| Sample { site: site.clone(), time, peer, key, count };
-        let sample = self.samples.entry(key).or_insert_with(|| fresh(0));
+        let sample =
+            self.samples.entry(key).or_insert_with(|| Sample { site: site.clone(), time, peer, key, count: 0 });
         sample.count += 1;
         // Reservoir sampling: each visit is as likely to stay as any other.
         if Rng::new(key ^ time).below(sample.count) == 0 {
-            *sample = fresh(sample.count);
+            *sample = Sample { site: site.clone(), time, peer, key, count: sample.count };
         }
     }
 

@@ -6,10 +6,13 @@ use rumormill_core::plan::{FaultKind, Nemesis};
 
 use crate::draws::{log_uniform, pick};
 
+/// The most actions that one run uses.
+const ACTIONS_MAX: usize = 7;
+
 /// The chance that a reaction follows its signal without a delay.
 const PROMPT_REACTION_CHANCE: f64 = 0.6;
 
-/// The chance that it hits the receiver of the message.
+/// The chance that a reaction hits the receiver of the message.
 const AT_RECEIVER_CHANCE: f64 = 0.25;
 
 /// The share of signals that have a reaction. A run picks one.
@@ -53,6 +56,7 @@ pub(super) enum Action {
     Request(usize),
 }
 
+/// Returns the ways to inject a kind of fault.
 fn actions(kind: FaultKind) -> &'static [Action] {
     match kind {
         FaultKind::Crash | FaultKind::PowerCut | FaultKind::Sigkill | FaultKind::Shutdown => {
@@ -88,11 +92,12 @@ pub(super) struct Reaction {
     /// The longest time between the signal and the fault.
     pub(super) delay: u64,
     /// The minimum time between two reactions, which keeps frequent signals from dominating.
-    pub(super) pause: u64,
+    pub(super) cooldown: u64,
     /// Whether the target is the receiver of a message instead of its sender.
     pub(super) at_receiver: bool,
 }
 
+/// A random subset of the actions of a nemesis, with random rates (swarm testing).
 #[derive(Clone, Default)]
 pub(super) struct SwarmConfig {
     injections: Vec<Injection>,
@@ -102,7 +107,9 @@ pub(super) struct SwarmConfig {
     pub(super) reactivity: f64,
     /// The way in which all peers go down, if the nemesis allows it.
     pub(super) preferred_way: Option<FaultKind>,
+    /// The duration of the nemesis.
     duration: u64,
+    /// Seeds the decisions that must be the same whenever they are asked for.
     salt: u64,
 }
 
@@ -112,8 +119,10 @@ impl SwarmConfig {
         let mut all: Vec<Action> =
             nemesis.kinds.iter().flat_map(|&kind| actions(kind)).copied().chain(requests).collect();
         rng.shuffle(&mut all);
-        all.truncate(1 + rng.below(all.len().clamp(1, 7) as u64) as usize);
-        let injections = all.into_iter().map(|action| Injection { action, length: length(rng, duration) }).collect();
+        let count = 1 + rng.below(all.len().clamp(1, ACTIONS_MAX) as u64);
+        all.truncate(count as usize);
+        let injections =
+            all.into_iter().map(|action| Injection { action, length: draw_length(rng, duration) }).collect();
         let gap = log_uniform(rng, duration / 50, duration / 2);
         let reactivity = pick(rng, REACTIVITIES);
         Self { injections, gap, reactivity, preferred_way: None, duration, salt: rng.next_u64() }
@@ -132,35 +141,45 @@ impl SwarmConfig {
 
     /// Returns the way in which a peer goes down at this time. Half of the runs have only power cuts, which lose most.
     pub(super) fn way_down(&self, kinds: &[FaultKind], time: u64, peer: u32) -> FaultKind {
-        if let Some(way) = self.preferred_way.filter(|way| kinds.contains(way) || kinds.contains(&FaultKind::Crash)) {
+        let allows_all_ways = kinds.contains(&FaultKind::Crash);
+        if let Some(way) = self.preferred_way
+            && (allows_all_ways || kinds.contains(&way))
+        {
             return way;
         }
         let is_mixed = hash(&self.salt).is_multiple_of(2);
-        let ways = FaultKind::PARTS_OF_CRASH.into_iter().filter(|way| {
-            kinds.contains(way) || kinds.contains(&FaultKind::Crash) && (is_mixed || *way == FaultKind::PowerCut)
-        });
-        let rng = &mut Rng::new(hash(&(self.salt, time, peer)));
-        rng.choose(&ways.collect::<Vec<_>>()).copied().unwrap_or(FaultKind::PowerCut)
+        let mut ways = Vec::new();
+        for way in FaultKind::PARTS_OF_CRASH {
+            if kinds.contains(&way) || (allows_all_ways && (is_mixed || way == FaultKind::PowerCut)) {
+                ways.push(way);
+            }
+        }
+        let mut rng = Rng::new(hash(&(self.salt, time, peer)));
+        rng.choose(&ways).copied().unwrap_or(FaultKind::PowerCut)
     }
 
     /// Returns this run's reaction to a signal, identified by its hash.
     pub(super) fn reaction(&self, signal: u64) -> Option<Reaction> {
         let rng = &mut Rng::new(self.salt ^ signal);
-        let injection = self.draw_injection(rng).filter(|_| rng.chance(self.reactivity))?;
+        let injection = self.draw_injection(rng)?;
+        if !rng.chance(self.reactivity) {
+            return None;
+        }
         Some(Reaction {
-            injection: Injection { length: length(rng, self.duration), ..injection },
+            injection: Injection { length: draw_length(rng, self.duration), ..injection },
             probability: pick(rng, REACTION_CHANCES),
             delay: if rng.chance(PROMPT_REACTION_CHANCE) {
                 0
             } else {
                 log_uniform(rng, self.duration / 1000, self.duration / 10)
             },
-            pause: log_uniform(rng, self.duration / 50, self.duration / 2),
+            cooldown: log_uniform(rng, self.duration / 50, self.duration / 2),
             at_receiver: rng.chance(AT_RECEIVER_CHANCE),
         })
     }
 }
 
-fn length(rng: &mut Rng, duration: u64) -> u64 {
+/// Draws the typical duration of a fault, given that of the nemesis.
+fn draw_length(rng: &mut Rng, duration: u64) -> u64 {
     log_uniform(rng, duration / 100, duration / 2)
 }

@@ -24,6 +24,7 @@ pub(super) use drivers::Drivers;
 /// The id of the call of the first command. Those of other calls begin at 1.
 pub(super) const FIRST_CALL: u64 = 0;
 
+/// The commands of the template that a run uses.
 #[derive(Clone)]
 pub(super) struct Template {
     commands: Arc<[Command]>,
@@ -31,7 +32,7 @@ pub(super) struct Template {
 }
 
 impl Template {
-    /// Seeds take the templates in turn.
+    /// Selects the template of a seed from the commands of all templates. Successive seeds rotate through them.
     pub(super) fn choose(all: &[Command], seed: u64) -> Self {
         let names: BTreeSet<&String> = all.iter().map(|command| &command.template).collect();
         let name = seed.checked_rem(names.len() as u64).and_then(|index| names.into_iter().nth(index as usize));
@@ -43,15 +44,18 @@ impl Template {
         Rng::new(hash(&(purpose, self.seed)))
     }
 
+    /// Returns the commands whose role is wanted.
     fn with_role(&self, is_wanted: impl Fn(Role) -> bool) -> Vec<Command> {
         self.commands.iter().filter(|command| is_wanted(command.role)).cloned().collect()
     }
 
-    pub(super) fn first(&self) -> Option<Command> {
+    /// Draws the command that runs before all others, if the template has any such commands.
+    pub(super) fn first_command(&self) -> Option<Command> {
         self.rng("first").choose(&self.with_role(|role| role == Role::First)).cloned()
     }
 }
 
+/// Returns the request that starts a command, as the call `id`.
 pub(super) fn call(command: &Command, id: u64) -> Fault {
     let text = ClientCall { id, operation: json!({ "f": command.name, "template": command.template }) }.to_string();
     Fault::Request { peers: one(command.peer), text }

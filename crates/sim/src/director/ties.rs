@@ -1,13 +1,14 @@
-//! Ties each entry of a concrete plan to the event that it has followed, and follows those ties in another run.
+//! Times the entries of a concrete plan by the events that they followed, so that a similar run can repeat them.
 //!
-//! A crash "2 ms after the reply to #61" still hits its window when all that precedes it takes longer. One "at 34 ms"
-//! does not. The entries keep their order, so each is timed from the one before it.
+//! A crash "2 ms after the reply to #61" still hits its window when all that precedes it takes longer. A crash "at
+//! 34 ms" does not. The reply is a [`Cue`], "2 ms after it" is a [`Tie`], and a [`Follower`] applies the crash in the
+//! other run. The entries keep their order, so each is timed from the entry before it.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use rumormill_core::plan::{Fault, Timed};
+use rumormill_core::plan::{Fault, Peers, Timed};
 use rumormill_core::time::nanos;
 use rumormill_core::trace::{TCP_CONTROL, TCP_RETRANSMISSION};
 use serde::{Deserialize, Serialize};
@@ -16,46 +17,68 @@ use crate::Settings;
 use crate::recoveries::is_recovery;
 use crate::steering::{Decided, InFlight, Signal};
 
-/// An entry waits for its event for twice its old gap, and this much longer.
+/// An entry waits for its cue for twice its original gap, plus this many nanoseconds.
 const EXTRA_WAIT: u64 = 50_000_000;
 
 /// An event that an entry can follow.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Cue {
-    Wrote { peer: u32 },
-    Sent { peer: u32, to: u32, kind: Cow<'static, str> },
-    Lost { peer: u32 },
-    Entered { peer: u32, state: String },
-    Reached { peer: u32, point: String },
-    Visited { peer: u32, site: String },
-    Replied { id: u64, is_success: bool },
+    Wrote {
+        peer: u32,
+    },
+    Sent {
+        peer: u32,
+        to: u32,
+        kind: Cow<'static, str>,
+    },
+    /// The peer has sent a message that was lost.
+    Lost {
+        peer: u32,
+    },
+    Entered {
+        peer: u32,
+        state: String,
+    },
+    Reached {
+        peer: u32,
+        point: String,
+    },
+    Visited {
+        peer: u32,
+        site: String,
+    },
+    Replied {
+        id: u64,
+        is_success: bool,
+    },
 }
 
 /// The cues of a run with their times, in order.
 pub(crate) type Heard = Vec<(u64, Cue)>;
 
 impl Cue {
+    /// Returns the cue for a peer's signal. `flight` is the message that the peer sent, unless that is already lost.
+    /// TCP's own packets are no cues.
     pub(super) fn of(peer: u32, signal: Signal<'_>, flight: Option<InFlight>) -> Option<Self> {
-        Some(match signal {
-            Signal::Wrote => Self::Wrote { peer },
-            Signal::Entered(state) => Self::Entered { peer, state: state.into() },
-            Signal::Reached(point) => Self::Reached { peer, point: point.into() },
-            Signal::Sent(_) if flight.is_none() => Self::Lost { peer },
-            Signal::Sent(_) => {
-                let InFlight { to, kind, .. } =
-                    flight.filter(|it| ![TCP_CONTROL, TCP_RETRANSMISSION].contains(&it.kind))?;
-                Self::Sent { peer, to, kind: kind.into() }
-            }
-        })
+        match signal {
+            Signal::Wrote => Some(Self::Wrote { peer }),
+            Signal::Entered(state) => Some(Self::Entered { peer, state: state.into() }),
+            Signal::Reached(point) => Some(Self::Reached { peer, point: point.into() }),
+            Signal::Sent(_) => match flight {
+                None => Some(Self::Lost { peer }),
+                Some(InFlight { kind: TCP_CONTROL | TCP_RETRANSMISSION, .. }) => None,
+                Some(InFlight { to, kind, .. }) => Some(Self::Sent { peer, to, kind: kind.into() }),
+            },
+        }
     }
 
-    /// Whether it happens once, so that it needs no counting.
+    /// Whether the cue is taken to happen only once in a run, so that its occurrences need no counting.
     const fn is_unique(&self) -> bool {
         matches!(self, Self::Replied { .. } | Self::Visited { .. })
     }
 
-    /// Whether two are the same but for their peers and ids.
+    /// Whether `other` is the same kind of event as this cue, apart from peers and ids.
     fn is_like(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Wrote { .. }, Self::Wrote { .. }) | (Self::Lost { .. }, Self::Lost { .. }) => true,
@@ -69,50 +92,78 @@ impl Cue {
         }
     }
 
-    /// Whether a fault may owe its effect to coming just after this.
-    fn concerns(&self, fault: &Fault, settings: &Settings) -> bool {
-        let names = |place: usize, peer: &u32| {
-            fault.peers().get(place).is_some_and(|peers| peers.resolve(settings.seed, settings.peers).contains(peer))
-        };
-        match (fault, self) {
-            // An outage must last until it has done its harm.
-            (_, Self::Lost { .. }) => is_recovery(fault),
-            _ if is_recovery(fault) => false,
-            (Fault::Intercept { messages, .. }, Self::Sent { peer, to, kind }) => {
-                names(0, peer) && names(1, to) && messages.kind.as_ref().is_none_or(|wanted| wanted == kind)
+    /// Whether the cue is a visit of a site at which the plan has a strike.
+    fn is_visit_of_struck_site(&self, settings: &Settings) -> bool {
+        let Self::Visited { site: visited, .. } = self else { return false };
+        settings.plan.faults.iter().any(|timed| matches!(&timed.fault, Fault::Strike { site, .. } if site == visited))
+    }
+
+    /// Whether a fault may owe its effect to coming just after this cue.
+    fn matters_to(&self, fault: &Fault, settings: &Settings) -> bool {
+        // An outage must last until it has done its harm, so a recovery follows a lost message.
+        if is_recovery(fault) {
+            return matches!(self, Self::Lost { .. });
+        }
+        if let Fault::Intercept { messages, .. } = fault {
+            let Self::Sent { peer, to, kind } = self else { return false };
+            return includes(&messages.from, *peer, settings)
+                && includes(&messages.to, *to, settings)
+                && messages.kind.as_ref().is_none_or(|wanted| wanted == kind);
+        }
+        match self {
+            Self::Lost { .. } | Self::Visited { .. } => false,
+            Self::Replied { .. } | Self::Entered { .. } => true,
+            Self::Wrote { peer } | Self::Sent { peer, .. } | Self::Reached { peer, .. } => {
+                !matches!(fault, Fault::Request { .. })
+                    && fault.peers().first().is_some_and(|targets| includes(targets, *peer, settings))
             }
-            (Fault::Intercept { .. }, _) | (_, Self::Visited { .. }) => false,
-            (_, Self::Replied { .. } | Self::Entered { .. }) => true,
-            (Fault::Request { .. }, _) => false,
-            (_, Self::Wrote { peer } | Self::Sent { peer, .. } | Self::Reached { peer, .. }) => names(0, peer),
         }
     }
 }
 
-/// The entry at the time `at` has come `lag` after the `nth` such cue since the entry before it.
+fn includes(peers: &Peers, peer: u32, settings: &Settings) -> bool {
+    peers.resolve(settings.seed, settings.peers).contains(&peer)
+}
+
+/// Returns the cue that a fault should follow, with its time: the last visit of a struck site, or else the last cue
+/// that matters to the fault. A recovery follows no visit.
+fn cue_to_follow<'a>(fault: &Fault, cues: &'a [(u64, Cue)], settings: &Settings) -> Option<&'a (u64, Cue)> {
+    if !is_recovery(fault)
+        && let Some(visit) = cues.iter().rfind(|(_, cue)| cue.is_visit_of_struck_site(settings))
+    {
+        return Some(visit);
+    }
+    cues.iter().rfind(|(_, cue)| cue.matters_to(fault, settings))
+}
+
+/// The time of an entry, relative to a cue.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Tie {
+    /// The time of the entry in the original plan.
     #[serde(rename = "entry_at")]
     pub at: Duration,
+    /// The cue that the entry follows.
     pub after: Cue,
+    /// Which occurrence of that cue since the previous entry it follows, counted from 1.
     nth: usize,
+    /// The time from the instant after the cue to the entry.
     lag: Duration,
 }
 
 impl Tie {
-    /// Ties an entry to the last cue since `since` that concerns it.
-    pub(crate) fn of(Timed { at, fault }: &Timed, since: u64, heard: &Heard, settings: &Settings) -> Option<Self> {
-        let [first, end] = [since, nanos(*at)].map(|time| heard.partition_point(|(when, _)| *when < time));
-        let between = heard.get(first..end).filter(|_| !fault.is_scaffolding())?;
-        let is_struck = |cue: &Cue| {
-            let strikes_there = |timed: &Timed| matches!((&timed.fault, cue), (Fault::Strike { site, .. }, Cue::Visited { site: visited, .. }) if site == visited);
-            settings.plan.faults.iter().any(strikes_there)
-        };
-        let strike = between.iter().rfind(|(_, cue)| !is_recovery(fault) && is_struck(cue));
-        let (time, cue) = strike.or_else(|| between.iter().rfind(|(_, cue)| cue.concerns(fault, settings)))?;
-        // These wait for their message or site, which may come sooner in another run.
-        let is_a_trap = fault.waits_for_a_visit() || matches!(fault, Fault::Intercept { .. });
-        let lag = if is_a_trap { 0 } else { nanos(*at) - time - 1 };
+    /// Ties an entry to one of the cues between `since`, the time of the previous entry, and its own time.
+    pub(crate) fn of(entry: &Timed, since: u64, heard: &Heard, settings: &Settings) -> Option<Self> {
+        let Timed { at, fault } = entry;
+        if fault.is_scaffolding() {
+            return None;
+        }
+        let first = heard.partition_point(|(time, _)| *time < since);
+        let end = heard.partition_point(|(time, _)| *time < nanos(*at));
+        let between = heard.get(first..end)?;
+        let (time, cue) = cue_to_follow(fault, between, settings)?;
+        // An entry that waits for a message or a site is armed at once, because that may come sooner in another run.
+        let waits = fault.waits_for_a_visit() || matches!(fault, Fault::Intercept { .. });
+        let lag = if waits { 0 } else { nanos(*at) - time - 1 };
         let nth = between.iter().filter(|(_, other)| other == cue).count();
         Some(Self { at: *at, after: cue.clone(), nth, lag: Duration::from_nanos(lag) })
     }
@@ -123,7 +174,7 @@ impl Tie {
         Self { lag: Duration::from_nanos(lag as u64), ..self.clone() }
     }
 
-    /// Whether it still holds when the entries before it change.
+    /// Whether the tie still holds when the entries before it change.
     pub(crate) const fn needs_no_count(&self) -> bool {
         self.after.is_unique()
     }
@@ -133,94 +184,120 @@ impl Tie {
 #[derive(Clone)]
 pub(crate) struct Pending {
     pub fault: Fault,
-    /// Its time after the entry before it, unless its event comes.
+    /// The planned time since the previous entry, in nanoseconds. A tie overrides it.
     pub gap: u64,
     pub tie: Option<Tie>,
 }
 
-/// Applies entries as their events come.
+/// Applies the entries of a plan one after another, each when its cue has come or its wait is over.
 #[derive(Clone)]
 pub(crate) struct Follower {
     pending: VecDeque<Pending>,
-    /// The time of the last entry.
+    /// The time of the previous entry.
     since: u64,
-    /// That of the next one, and how often its cue has come.
+    /// The time of the next entry, as far as it is known.
     due: u64,
-    count: usize,
+    /// How often the cue of the next entry has come since the previous entry.
+    occurrences: usize,
     /// How much later the entries may still become, without coming too near to the time limit.
     slack: u64,
-    unique: BTreeMap<Cue, u64>,
-    /// The cues of which the run has had nothing like.
-    pub missing: Vec<Cue>,
+    /// The time of each [unique](Cue::is_unique) cue so far.
+    unique_cues: BTreeMap<Cue, u64>,
+    /// The cues of the original run for which this run has had no [similar](Cue::is_like) one yet.
+    missing: Vec<Cue>,
 }
 
 impl Follower {
-    pub(crate) fn new(pending: Vec<Pending>, since: u64, slack: u64, missing: Vec<Cue>) -> Self {
-        let mut follower =
-            Self { pending: pending.into(), since, due: 0, count: 0, slack, unique: BTreeMap::new(), missing };
-        follower.await_next();
+    /// Creates a follower whose first entry is timed from `since`. `cues` are those that the entries have followed.
+    pub(crate) fn new(pending: Vec<Pending>, since: u64, slack: u64, cues: Vec<Cue>) -> Self {
+        let mut follower = Self {
+            pending: pending.into(),
+            since,
+            due: 0,
+            occurrences: 0,
+            slack,
+            unique_cues: BTreeMap::new(),
+            missing: cues,
+        };
+        follower.await_next_entry();
         follower
     }
 
-    fn await_next(&mut self) {
+    /// Sets the time at which the next entry is applied unless a further cue comes.
+    fn await_next_entry(&mut self) {
         let Some(Pending { gap, tie, .. }) = self.pending.front() else { return };
-        let wait = tie.as_ref().map_or(0, |_| (gap + EXTRA_WAIT).min(self.slack));
-        self.count = 0;
-        self.due = self.since + gap + wait;
-        if let Some((tie, heard)) = tie.as_ref().and_then(|tie| Some((tie, self.unique.get(&tie.after)?))) {
-            self.due = (heard + 1 + nanos(tie.lag)).clamp(self.since, self.due);
+        self.occurrences = 0;
+        self.due = self.since + gap;
+        let Some(tie) = tie else { return };
+        self.due += (gap + EXTRA_WAIT).min(self.slack);
+        // A unique cue that has already come will not come again.
+        if let Some(time) = self.unique_cues.get(&tie.after) {
+            self.due = (time + 1 + nanos(tie.lag)).clamp(self.since, self.due);
         }
     }
 
+    /// Delays all entries, because the hosts have got ready late.
     pub(super) fn postpone(&mut self, delay: u64) {
         self.since += delay;
-        self.await_next();
+        self.await_next_entry();
     }
 
+    /// Returns the time of the next entry, if one is left.
     pub(super) fn due(&self) -> Option<u64> {
-        self.pending.front().map(|_| self.due)
+        if self.pending.is_empty() { None } else { Some(self.due) }
     }
 
-    pub(super) fn hear(&mut self, time: u64, cue: &Cue) {
+    /// Whether some cue of the original run has had no similar one in this run.
+    pub(super) fn misses_cues(&self) -> bool {
+        !self.missing.is_empty()
+    }
+
+    /// Records a cue, and schedules the next entry if this is the occurrence that the entry waits for.
+    pub(super) fn on_cue(&mut self, time: u64, cue: &Cue) {
         self.missing.retain(|missing| !missing.is_like(cue));
         if cue.is_unique() {
-            self.unique.insert(cue.clone(), time);
+            self.unique_cues.insert(cue.clone(), time);
         }
         let Some(Pending { gap, tie: Some(tie), .. }) = self.pending.front() else { return };
-        if time >= self.since && tie.after == *cue {
-            self.count += 1;
-            if self.count == tie.nth {
-                self.due = (time + 1 + nanos(tie.lag)).min(self.since + gap + self.slack).max(time + 1);
-            }
+        if time < self.since || tie.after != *cue {
+            return;
+        }
+        self.occurrences += 1;
+        if self.occurrences == tie.nth {
+            let latest = self.since + gap + self.slack;
+            self.due = (time + 1 + nanos(tie.lag)).min(latest).max(time + 1);
         }
     }
 
+    /// Moves the entries that are due to `decided`.
     pub(super) fn wake(&mut self, time: u64, decided: &mut Decided) {
         while self.due <= time
             && let Some(Pending { fault, gap, .. }) = self.pending.pop_front()
         {
             decided.push((time, fault));
-            self.slack = (self.slack + self.since + gap).saturating_sub(time);
+            // A late entry uses up slack, and an early one adds to it.
+            let planned = self.since + gap;
+            self.slack = (self.slack + planned).saturating_sub(time);
             self.since = time;
-            self.await_next();
+            self.await_next_entry();
         }
     }
 
-    /// Returns the pending entries, at the times that they get without any further event.
+    /// Returns the pending entries, at the times that they get without any further cue.
     pub(super) fn outstanding(&self) -> Decided {
-        let first = self.due - self.pending.front().map_or(0, |next| next.gap.min(self.due));
-        let later = |time: &mut u64, Pending { fault, gap, .. }: &Pending| {
-            *time += gap;
-            Some((*time, fault.clone()))
-        };
-        self.pending.iter().scan(first, later).collect()
+        let mut entries = Vec::new();
+        let Some(next) = self.pending.front() else { return entries };
+        let mut time = self.due.saturating_sub(next.gap);
+        for Pending { fault, gap, .. } in &self.pending {
+            time += gap;
+            entries.push((time, fault.clone()));
+        }
+        entries
     }
 }
 
 #[test]
 fn a_crash_keeps_its_distance_from_the_reply_before_it() {
-    use rumormill_core::plan::Peers;
-
     let reply = Cue::Replied { id: 61, is_success: true };
     let crash = Timed { at: Duration::from_nanos(1_034), fault: Fault::Crash { peers: Peers::Numbers(vec![1]) } };
     let heard = vec![(1_030, Cue::Wrote { peer: 1 }), (1_032, reply.clone()), (1_033, Cue::Wrote { peer: 2 })];
@@ -228,7 +305,7 @@ fn a_crash_keeps_its_distance_from_the_reply_before_it() {
     let pending = Pending { fault: crash.fault, gap: 34, tie };
     let mut follower = Follower::new(vec![pending], 1_000, 100, vec![reply.clone()]);
     assert_eq!(follower.due(), Some(1_134), "without the reply, it waits for all its slack");
-    follower.hear(1_070, &reply);
+    follower.on_cue(1_070, &reply);
     assert_eq!((follower.due(), follower.missing), (Some(1_072), vec![]));
 }
 
@@ -238,6 +315,6 @@ fn a_partition_lasts_until_it_has_lost_its_message() {
     let heard = vec![(50, Cue::Lost { peer: 2 }), (51, Cue::Wrote { peer: 1 })];
     let tie = Tie::of(&heal, 2, &heard, &Settings::new(1, 2));
     let mut follower = Follower::new(vec![Pending { fault: heal.fault, gap: 50, tie }], 2, 100, Vec::new());
-    follower.hear(60, &Cue::Lost { peer: 2 });
+    follower.on_cue(60, &Cue::Lost { peer: 2 });
     assert_eq!(follower.due(), Some(62));
 }

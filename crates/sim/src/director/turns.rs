@@ -1,12 +1,14 @@
-//! A *turn* gives a run new choices, from a time or from the visit of a site on.
+//! Turns, the points at which a search makes a run branch off, and the visits of sites at which they can happen.
 
+use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
 use rumormill_core::facts::Site;
 use rumormill_core::plan::SiteSet;
+use rumormill_core::rng::mix;
 use rumormill_core::time::nanos;
 use serde::{Deserialize, Serialize};
 
-use super::choices::{Choices, Event, Family, arming_time};
+use super::choices::{Event, Family, arming_time};
 use super::{ActiveNemesis, Director};
 use crate::steering::Aimed;
 
@@ -14,7 +16,7 @@ use crate::steering::Aimed;
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Style {
-    /// As the own run of a seed would.
+    /// Like the plain run of a seed, which has not branched.
     #[default]
     Seed,
     /// With many faults, which may be all that a bug needs.
@@ -23,14 +25,16 @@ pub(crate) enum Style {
     Short,
 }
 
+/// A branch point: the moment from which a run draws its faults and calls from a new seed.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Turn {
-    /// It follows all events up to this time, unless it has a visit.
+    /// The time of the turn. A turn without a `visit` follows all events of this time.
     pub(crate) time: u64,
-    /// Decides all its choices.
+    /// The seed of all random decisions after the turn.
     pub(crate) seed: u64,
     /// The peer that has just done something rare. The first choice happens there and then.
     pub(crate) peer: Option<u32>,
+    /// The site that `peer` visits at `time`, if the turn happens at that visit.
     pub(crate) visit: Option<Site>,
     /// The family of the first fault.
     pub(crate) lead: Option<Family>,
@@ -40,18 +44,19 @@ pub(crate) struct Turn {
 }
 
 impl Turn {
-    /// Returns the time up to which a run must have come, before its director gets the turn.
+    /// Returns the time up to which a run is simulated before its director gets the turn. The director must know a
+    /// turn at a visit before that visit happens.
     pub(crate) fn due(&self) -> u64 {
-        self.time.saturating_sub(self.visit.is_some().into())
+        if self.visit.is_some() { self.time.saturating_sub(1) } else { self.time }
     }
 
-    fn is_at(&self, time: u64, peer: u32, site: &Site) -> bool {
+    fn is_at_visit(&self, time: u64, peer: u32, site: &Site) -> bool {
         self.time == time && self.peer == Some(peer) && self.visit.as_ref() == Some(site)
     }
 }
 
 impl Director {
-    /// Takes a turn now, or at its visit.
+    /// Takes a turn now, or keeps it until its visit if it has one.
     pub(crate) fn expect(&mut self, turn: &Turn) {
         if turn.visit.is_some() {
             self.next_turn = Some(turn.clone());
@@ -60,67 +65,131 @@ impl Director {
         }
     }
 
+    /// Reseeds the generators, and gives the nemeses new choices.
     pub(super) fn take_turn(&mut self, turn: &Turn) {
         self.last_turn = turn.clone();
         self.reseed(turn.seed, turn.time + 1);
         if turn.style != Style::Seed {
-            self.clients.iter_mut().for_each(|clients| clients.vary_pace(turn.time + 1));
+            for clients in &mut self.clients {
+                clients.draw_think_time_of_branch(turn.time + 1);
+            }
         }
-        self.nemeses.iter_mut().for_each(|nemesis| nemesis.take_turn(turn));
+        for nemesis in &mut self.nemeses {
+            nemesis.take_turn(turn);
+        }
     }
 
-    /// Returns the families of faults with which a branch can begin, each with a weight. A family can come several times.
+    /// Gives each generator a seed of its own, which applies from `time` on.
+    fn reseed(&mut self, seed: u64, time: u64) {
+        let mut seeds = Rng::new(mix(seed ^ 0x6e65_6d65_7369_7321));
+        for nemesis in &mut self.nemeses {
+            nemesis.reseed(seeds.next_u64(), time);
+        }
+        for clients in &mut self.clients {
+            clients.reseed(seeds.next_u64(), time);
+        }
+        if let Some(drivers) = &mut self.drivers {
+            drivers.reseed(seeds.next_u64(), time);
+        }
+    }
+
+    /// Returns the candidates for [`Turn::lead`], each with a weight. A family can come several times.
     pub(crate) fn leads(&self) -> Vec<(Family, u32)> {
-        self.nemeses.iter().flat_map(|nemesis| nemesis.scope.leads()).collect()
+        self.nemeses.iter().flat_map(|nemesis| nemesis.scope.families()).collect()
     }
 
-    fn nemeses_at(&self, time: u64) -> impl Iterator<Item = &ActiveNemesis> {
+    fn active_nemeses(&self, time: u64) -> impl Iterator<Item = &ActiveNemesis> {
         self.nemeses.iter().filter(move |nemesis| nemesis.is_active(time))
     }
 
-    fn choices_at(&mut self, time: u64) -> impl Iterator<Item = &mut Choices> {
-        self.nemeses.iter_mut().filter(move |nemesis| nemesis.is_active(time)).flat_map(|it| &mut it.choices)
+    fn active_nemeses_mut(&mut self, time: u64) -> impl Iterator<Item = &mut ActiveNemesis> {
+        self.nemeses.iter_mut().filter(move |nemesis| nemesis.is_active(time))
     }
 
-    /// Returns the sites that a survey looks for on a host.
-    fn surveyed(&self, time: u64, peer: u32) -> SiteSet {
-        let scopes = self.nemeses_at(time).map(|nemesis| &nemesis.scope);
-        let surveyed = scopes.filter(|scope| self.survey.is_some() && scope.has_time_to_strike(time));
-        surveyed.map(|scope| scope.surveyed(peer)).fold(SiteSet::default(), SiteSet::union)
+    /// Returns the sites of a host whose visits the survey records.
+    fn surveyed_sites(&self, time: u64, peer: u32) -> SiteSet {
+        let mut sites = SiteSet::default();
+        if self.survey.is_none() {
+            return sites;
+        }
+        for nemesis in self.active_nemeses(time) {
+            if nemesis.scope.has_time_to_strike(time) {
+                sites = sites.union(nemesis.scope.surveyed_sites(peer));
+            }
+        }
+        sites
     }
 
+    /// Returns the sites of a host that the survey or a choice watches.
     pub(super) fn sites_to_watch(&self, time: u64, peer: u32) -> SiteSet {
-        let chosen = self.nemeses_at(time).flat_map(|nemesis| &nemesis.choices).map(|it| it.watched(time, peer));
-        chosen.fold(self.surveyed(time, peer), SiteSet::union)
+        let mut sites = self.surveyed_sites(time, peer);
+        for nemesis in self.active_nemeses(time) {
+            if let Some(choices) = &nemesis.choices {
+                sites = sites.union(choices.watched_sites(time, peer));
+            }
+        }
+        sites
     }
 
+    /// Decides whether a fault strikes at a visit.
     pub(super) fn strike_at(&self, time: u64, peer: u32, site: &Site) -> Option<Aimed> {
-        if let Some(turn) = self.next_turn.as_ref().filter(|turn| turn.is_at(time, peer, site)) {
-            let (nemesis, strike) = self.nemeses_at(time).find_map(|it| Some((it, it.choose(turn).1?)))?;
-            let armed_at = arming_time(time, self.survey.as_ref()?.last_visit(peer, site), nemesis.active_since());
-            return Some(Aimed { strike, armed_at, choice: 0 });
+        if let Some(turn) = &self.next_turn
+            && turn.is_at_visit(time, peer, site)
+        {
+            return self.first_strike_of(turn, peer, site);
         }
-        let mut choices = self.nemeses_at(time).flat_map(|nemesis| &nemesis.choices);
-        choices.find_map(|choices| choices.aim_at(Event::new(time, peer, hash(site)), site))
+        for nemesis in self.active_nemeses(time) {
+            if let Some(choices) = &nemesis.choices
+                && let Some(aimed) = choices.aim_at(Event::new(time, peer, hash(site)), site)
+            {
+                return Some(aimed);
+            }
+        }
+        None
     }
 
-    /// Lets the end of a call trigger choices.
-    pub(super) fn note_reply(&mut self, time: u64, peer: u32, is_success: Option<bool>) {
-        self.choices_at(time).for_each(|choices| choices.hear(Event::new(time, peer, hash(&is_success))));
+    /// Returns the strike with which a turn begins at its visit, without taking the turn.
+    fn first_strike_of(&self, turn: &Turn, peer: u32, site: &Site) -> Option<Aimed> {
+        let last_visit = self.survey.as_ref()?.last_visit(peer, site);
+        for nemesis in self.active_nemeses(turn.time) {
+            if let (_, Some(strike)) = nemesis.draw_choices(turn) {
+                let armed_at = arming_time(turn.time, last_visit, nemesis.active_since());
+                return Some(Aimed { strike, armed_at, choice: 0 });
+            }
+        }
+        None
     }
 
-    pub(super) fn note_visit(&mut self, time: u64, peer: u32, site: &Site, aimed: Option<Aimed>) {
-        let is_surveyed = self.surveyed(time, peer).contains(site);
-        self.survey.iter_mut().filter(|_| is_surveyed).for_each(|survey| survey.add(time, peer, site));
-        for choices in self.choices_at(time) {
-            choices.visited(Event::new(time, peer, hash(site)), site, aimed);
+    /// Makes the choices that the end of a call triggers.
+    pub(super) fn on_reply(&mut self, time: u64, peer: u32, is_success: Option<bool>) {
+        for nemesis in self.active_nemeses_mut(time) {
+            if let Some(choices) = &mut nemesis.choices {
+                choices.on_event(Event::new(time, peer, hash(&is_success)));
+            }
         }
-        if let Some(turn) = self.next_turn.take_if(|turn| turn.is_at(time, peer, site)) {
+    }
+
+    /// Reports a visit to the survey and the choices, and takes the turn that waits for it. `aimed` is the strike that
+    /// has hit the visit, if any.
+    pub(super) fn on_visit(&mut self, time: u64, peer: u32, site: &Site, aimed: Option<Aimed>) {
+        if self.surveyed_sites(time, peer).contains(site)
+            && let Some(survey) = &mut self.survey
+        {
+            survey.add(time, peer, site);
+        }
+        for nemesis in self.active_nemeses_mut(time) {
+            if let Some(choices) = &mut nemesis.choices {
+                choices.on_visit(Event::new(time, peer, hash(site)), site, aimed);
+            }
+        }
+        if let Some(turn) = self.next_turn.take_if(|turn| turn.is_at_visit(time, peer, site)) {
             self.take_turn(&turn);
         }
-        if let Some(Aimed { strike, .. }) = aimed {
-            let nemeses = self.nemeses.iter_mut().filter(|nemesis| nemesis.is_active(time));
-            nemeses.for_each(|nemesis| nemesis.struck(time + strike.length().map_or(0, nanos)));
+        if let Some(aimed) = aimed {
+            let end = time + aimed.strike.length().map_or(0, nanos);
+            for nemesis in self.active_nemeses_mut(time) {
+                nemesis.on_strike(end);
+            }
         }
     }
 }

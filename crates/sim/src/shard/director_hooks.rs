@@ -16,7 +16,7 @@ use crate::faults::ScheduledFault;
 use crate::network::{Fate, Loss, Packet};
 use crate::peers::{AWAY, STOPPING, UP};
 use crate::recoveries::active_faults;
-use crate::steering::{InFlight, Kinds, RunView, Signal, Steering};
+use crate::steering::{InFlight, Kinds, MovedWait, RunView, Signal, Steering};
 
 /// How often the final reads look whether a peer has stopped, or is back from churn.
 const POLL: u64 = 100_000_000;
@@ -24,7 +24,7 @@ const POLL: u64 = 100_000_000;
 /// What a fault or a recovery means for the evidence of a run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Disturbance {
-    /// It affects only some messages, or one handler.
+    /// A fault that affects only some messages, or one handler.
     Minor,
     Major,
     Restart,
@@ -36,49 +36,65 @@ impl<P: Simulable, F: Layout<P>> RunView for Shard<P, F> {
     }
 
     fn stopping(&self, peers: &mut dyn Iterator<Item = u32>) -> usize {
-        let is_stopping = |peer: &u32| self.cells[(peer - self.first) as usize].meta.is(STOPPING);
-        if self.stopping == 0 { 0 } else { peers.filter(is_stopping).count() }
+        if self.stopping == 0 {
+            return 0;
+        }
+        peers.filter(|peer| self.cells[(peer - self.first) as usize].meta.is(STOPPING)).count()
     }
 
     fn requests(&self) -> Vec<&str> {
         let mut entries: Vec<&ScheduledFault> = self.applied().collect();
         entries.sort_by_key(|entry| entry.at);
-        entries
-            .iter()
-            .filter_map(|it| if let Fault::Request { text, .. } = &it.fault { Some(&**text) } else { None })
-            .collect()
+        let mut texts = Vec::new();
+        for entry in entries {
+            if let Fault::Request { text, .. } = &entry.fault {
+                texts.push(text.as_str());
+            }
+        }
+        texts
     }
 
     fn busy_until(&self, time: u64) -> u64 {
         let limit = self.shared.time_limit;
-        let churn = match &self.shared.churn {
+        let churn_end = match &self.shared.churn {
             Some(Churn::Exponential { until, .. }) => nanos(*until),
-            Some(Churn::Schedule { absences, .. }) => absences.iter().map(|it| nanos(it.2)).max().unwrap_or(0),
+            Some(Churn::Schedule { absences, .. }) => absences.iter().map(|(_, _, end)| nanos(*end)).max().unwrap_or(0),
             _ => 0,
         };
-        let planned = self.timeline.iter().filter(|it| it.at <= limit).map(|it| it.end()).fold(churn, u64::max);
+        let entries = self.timeline.iter().filter(|entry| entry.at <= limit);
+        let planned_end = entries.map(|entry| entry.end()).fold(churn_end, u64::max).min(limit);
         let is_away = time <= limit && self.cells.iter().any(|cell| cell.meta.is(AWAY));
-        planned.min(limit).max(if self.stopping > 0 || is_away { time + POLL } else { 0 })
+        if self.stopping > 0 || is_away { planned_end.max(time + POLL) } else { planned_end }
     }
 
     fn has_active_faults(&self, time: u64) -> bool {
-        let faults = self.applied().filter(|it| is_disturbance(&it.fault));
-        let mut faults: Vec<Timed> =
-            faults.map(|it| Timed { at: Duration::from_nanos(it.at), fault: it.fault.clone() }).collect();
+        let mut faults = Vec::new();
+        for entry in self.applied() {
+            if is_disturbance(&entry.fault) {
+                faults.push(Timed { at: Duration::from_nanos(entry.at), fault: entry.fault.clone() });
+            }
+        }
         faults.sort_by_key(|timed| timed.at);
         let Shared { seed, peers, conditions, .. } = *self.shared;
         !active_faults(&mut faults, seed, peers, conditions).is_empty()
-            || self.applied().any(|it| it.end() > time)
+            || self.applied().any(|entry| entry.end() > time)
             || self.cells.iter().any(|cell| cell.meta.is(AWAY | STOPPING))
     }
 
     fn is_calm(&self, period: std::ops::Range<u64>) -> bool {
-        let end = |entry: &ScheduledFault| match &entry.fault {
-            Fault::Strike { strike, .. } => entry.at + strike.length().map_or(0, nanos),
-            _ => entry.end(),
-        };
-        let mut faults = self.timeline.iter().filter(|it| is_disturbance(&it.fault) && it.at <= self.shared.time_limit);
-        !faults.any(|it| it.at <= period.end && end(it) >= period.start) && !self.has_active_faults(period.start)
+        for entry in &self.timeline {
+            if !is_disturbance(&entry.fault) || entry.at > self.shared.time_limit {
+                continue;
+            }
+            let end = match &entry.fault {
+                Fault::Strike { strike, .. } => entry.at + strike.length().map_or(0, nanos),
+                _ => entry.end(),
+            };
+            if entry.at <= period.end && end >= period.start {
+                return false;
+            }
+        }
+        !self.has_active_faults(period.start)
     }
 
     fn is_pending(&self, time: u64, source: u32) -> bool {
@@ -102,7 +118,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
 
     /// Reports a fault or a recovery to the activity recorder and the final reads.
     pub(super) fn disturb(&mut self, time: u64, disturbance: Disturbance) {
-        self.activity.iter_mut().for_each(|activity| activity.disturbed(disturbance == Disturbance::Restart));
+        if let Some(activity) = &mut self.activity {
+            activity.disturbed(disturbance == Disturbance::Restart);
+        }
         if self.shared.has_final_reads {
             self.direct(|director, _| director.disturbed(time, disturbance == Disturbance::Minor));
         }
@@ -113,8 +131,10 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let Some(mut director) = self.director.take() else { return };
         call(&mut *director, self);
         let decisions = director.take_decisions();
-        for (id, text) in decisions.calls {
-            self.activity.iter_mut().for_each(|activity| activity.requested(Some(id), &text));
+        if let Some(activity) = &mut self.activity {
+            for (id, text) in decisions.calls {
+                activity.requested(Some(id), &text);
+            }
         }
         for (at, fault) in decisions.faults {
             debug_assert!(!fault.is_adaptive(), "a director adds only concrete entries, which replay without it");
@@ -125,22 +145,33 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             let scheduled = ScheduledFault::new(at, fault, self.shared.seed, self.shared.peers);
             self.add_fault(Arc::new(scheduled.of_final_reads()));
         }
-        decisions.earlier_waits.into_iter().for_each(|(old, new)| self.bring_wait_forward(old, new));
+        for wait in decisions.earlier_waits {
+            self.bring_wait_forward(wait);
+        }
         if let Some(until) = decisions.shared_until {
             self.network.start.until = until;
         }
-        decisions.ghosts.into_iter().for_each(|command| self.apply_ghost_command(command));
-        if let Some(due) = decisions.due.filter(|due| self.director_due.is_none_or(|known| *due < known)) {
+        for deferral in decisions.deferrals {
+            self.apply_deferral(deferral);
+        }
+        if let Some(due) = decisions.due
+            && self.director_due.is_none_or(|known| due < known)
+        {
             self.director_due = Some(due);
             self.calendar.push(due, Event::planned(0, CauseOf::<P, F>::default(), Input::Direct));
         }
-        self.failure = self.failure.take().or(decisions.failure);
+        if self.failure.is_none() {
+            self.failure = decisions.failure;
+        }
         self.director = Some(director);
     }
 
-    /// The event at the old time stays in the calendar, and finds that its entry has happened.
-    fn bring_wait_forward(&mut self, old: u64, new: u64) {
-        let Some(place) = self.timeline.iter().position(|it| it.at == old && it.fault == Fault::Wait) else { return };
+    /// Moves a [`Fault::Wait`] to an earlier time. The event at the old time stays in the calendar, and will find that
+    /// its entry has happened.
+    fn bring_wait_forward(&mut self, MovedWait { old, new }: MovedWait) {
+        let Some(place) = self.timeline.iter().position(|entry| entry.at == old && entry.fault == Fault::Wait) else {
+            return;
+        };
         self.timeline[place] = Arc::new(ScheduledFault::new(new, Fault::Wait, self.shared.seed, self.shared.peers));
         self.calendar.push(new, Event::planned(0, CauseOf::<P, F>::default(), Input::Fault(place as u32)));
     }
@@ -177,40 +208,52 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
 
     /// Reports a sent message to the director, and records its random loss, delay or duplication as a fault.
     pub(super) fn signal_send(&mut self, packet: Packet, message: &P::Message, fate: Fate) {
-        let flight = |arrives| InFlight { from: packet.from, to: packet.to, kind: message.former_kind(), arrives };
         if let Some((itemized, latency)) = &mut self.itemized {
-            let plain = latency.map_or_else(|| self.network.plain_arrival(packet), |it| packet.time + nanos(it));
-            let mut list = |at: u64, action| {
-                itemized.push(Timed { at: Duration::from_nanos(at), fault: flight(at).intercept(action) });
+            let plain = match latency {
+                Some(latency) => packet.time + nanos(*latency),
+                None => self.network.plain_arrival(packet),
             };
-            match fate {
-                Fate::Lost(Loss::Link | Loss::Full) => list(plain, Intercept::DropNext),
-                Fate::Lost(_) => {}
-                Fate::Arrives(at) | Fate::Duplicated(at, _) => {
-                    let at = if let Fate::Duplicated(_, again) = fate
-                        && (plain..at).contains(&again)
-                    {
-                        again
-                    } else {
-                        at
-                    };
-                    if at > plain {
-                        list(plain, Intercept::DelayNext(Duration::from_nanos(at - plain)));
-                    }
-                    if let Fate::Duplicated(first, again) = fate {
-                        list(at, Intercept::DuplicateNext(Duration::from_nanos(again.abs_diff(first))));
-                    }
-                }
-            }
+            itemize(in_flight(packet, message, plain), fate, itemized);
         }
         if !self.director.as_ref().is_some_and(|director| director.watches_sends(packet.time)) {
             return;
         }
         let flight = match fate {
-            Fate::Arrives(at) | Fate::Duplicated(at, _) => Some(flight(at)),
+            Fate::Arrives(at) | Fate::Duplicated(at, _) => Some(in_flight(packet, message, at)),
             Fate::Lost(_) => None,
         };
-        let sent = || Signal::Sent(Kinds { current: message.kind(), former: message.former_kind() });
-        self.direct(|director, _| director.signal(packet.time, packet.from, sent(), flight));
+        let signal = Signal::Sent(Kinds { current: message.kind(), former: message.former_kind() });
+        self.direct(|director, _| director.signal(packet.time, packet.from, signal, flight));
     }
+}
+
+fn in_flight(packet: Packet, message: &impl Wire, arrives: u64) -> InFlight {
+    InFlight { from: packet.from, to: packet.to, kind: message.former_kind(), arrives }
+}
+
+/// Adds the entries that give a message its random fate on a network without randomness. `plain` is the message as it
+/// would travel on that network.
+fn itemize(plain: InFlight, fate: Fate, entries: &mut Vec<Timed>) {
+    let first_arrival = match fate {
+        Fate::Lost(Loss::Link | Loss::Full) => {
+            entries.push(intercept_at(plain.arrives, plain, Intercept::DropNext));
+            return;
+        }
+        Fate::Lost(_) => return,
+        // The copy can overtake the original.
+        Fate::Duplicated(original, copy) if (plain.arrives..original).contains(&copy) => copy,
+        Fate::Arrives(at) | Fate::Duplicated(at, _) => at,
+    };
+    if first_arrival > plain.arrives {
+        let delay = Duration::from_nanos(first_arrival - plain.arrives);
+        entries.push(intercept_at(plain.arrives, plain, Intercept::DelayNext(delay)));
+    }
+    if let Fate::Duplicated(original, copy) = fate {
+        let gap = Duration::from_nanos(copy.abs_diff(original));
+        entries.push(intercept_at(first_arrival, plain, Intercept::DuplicateNext(gap)));
+    }
+}
+
+fn intercept_at(time: u64, flight: InFlight, action: Intercept) -> Timed {
+    Timed { at: Duration::from_nanos(time), fault: flight.intercept(action) }
 }

@@ -21,6 +21,7 @@ use crate::faults::ScheduledFault;
 use crate::recording::Recording;
 use crate::steering::{Aimed, Steering, one};
 
+/// A shard's faults that wait for a fault point or a site.
 #[derive(Clone, Default)]
 pub(crate) struct FaultPoints {
     /// The faults that have not fired, in time order.
@@ -32,10 +33,17 @@ pub(crate) struct FaultPoints {
 /// A fault that waits for a visit.
 #[derive(Clone)]
 struct Armed {
-    /// Its index in the timeline.
+    /// The fault's index in the timeline.
     place: u32,
     scheduled: Arc<ScheduledFault>,
+    /// The parsed site and the strike, if the fault is a [`Fault::Strike`].
     strike: Option<(Site, Strike)>,
+}
+
+impl Armed {
+    fn awaits_point(&self, point: &str) -> bool {
+        matches!(&self.scheduled.fault, Fault::FaultPoint { name, .. } if name == point)
+    }
 }
 
 /// What a handler visits.
@@ -58,14 +66,16 @@ impl Point {
 #[derive(Clone, Copy)]
 enum Verdict {
     Nothing,
-    /// The fault with this timeline index.
+    /// The armed fault with this timeline index fires.
     Armed(u32),
-    /// A nemesis fires the point, or strikes at the site.
+    /// A nemesis makes the point fire.
     Fired,
+    /// A nemesis strikes at the site.
     Aimed(Aimed),
 }
 
 impl FaultPoints {
+    /// Makes the fault with the timeline index `place` wait for its point or site.
     pub(crate) fn arm(&mut self, place: u32, scheduled: &Arc<ScheduledFault>) {
         let position = self.armed.partition_point(|other| other.scheduled.at <= scheduled.at);
         let strike = match &scheduled.fault {
@@ -79,20 +89,23 @@ impl FaultPoints {
         self.armed.is_empty()
     }
 
+    /// Returns the faults that wait for this peer at this time.
     fn armed_for(&self, time: u64, peer: u32) -> impl Iterator<Item = &Armed> {
         let due = self.armed.iter().take_while(move |armed| armed.scheduled.at <= time);
         due.filter(move |armed| armed.scheduled.names(peer))
     }
 
+    /// Whether the current activation has already fired this point, or visited this site.
     fn has_visited(&self, name: &str) -> bool {
         self.visits.borrow().iter().any(|(visited, _)| visited.name() == name)
     }
 
     /// Returns whether the point that a handler has reached fires.
     pub(super) fn reach(&self, time: u64, peer: u32, point: &str, director: Option<&dyn Steering>) -> bool {
-        let is_its = |fault: &Fault| matches!(fault, Fault::FaultPoint { name, .. } if name == point);
-        let verdict = match self.armed_for(time, peer).find(|armed| is_its(&armed.scheduled.fault)) {
-            _ if self.has_visited(point) => return false,
+        if self.has_visited(point) {
+            return false;
+        }
+        let verdict = match self.armed_for(time, peer).find(|armed| armed.awaits_point(point)) {
             Some(armed) => Verdict::Armed(armed.place),
             None if director.is_some_and(|director| director.fires(time, peer, point)) => Verdict::Fired,
             None => return false,
@@ -101,6 +114,7 @@ impl FaultPoints {
         true
     }
 
+    /// Returns the timeline index, the site and the strike of each [`Fault::Strike`] that waits for this host.
     fn armed_strikes(&self, time: u64, peer: u32) -> impl Iterator<Item = (u32, &Site, Strike)> {
         self.armed_for(time, peer).filter_map(|armed| {
             let (site, strike) = armed.strike.as_ref()?;
@@ -108,6 +122,7 @@ impl FaultPoints {
         })
     }
 
+    /// Returns the sites whose visits a host must report.
     pub(super) fn watched(&self, time: u64, peer: u32, director: Option<&dyn Steering>) -> SiteSet {
         let aimed = director.map(|director| director.watched_sites(time, peer)).unwrap_or_default();
         self.armed_strikes(time, peer).map(|(_, site, _)| SiteSet::around(site)).fold(aimed, SiteSet::union)
@@ -115,8 +130,10 @@ impl FaultPoints {
 
     /// Returns what strikes a host at the site to which it has come.
     pub(super) fn visit(&self, time: u64, peer: u32, site: &Site, director: Option<&dyn Steering>) -> Option<Strike> {
+        if self.has_visited(site.name()) {
+            return None;
+        }
         let (verdict, strike) = match self.armed_strikes(time, peer).find(|(_, armed, _)| *armed == site) {
-            _ if self.has_visited(site.name()) => return None,
             Some((place, _, strike)) => (Verdict::Armed(place), Some(strike)),
             None => match director?.aim_at(time, peer, site) {
                 Some(aimed) => (Verdict::Aimed(aimed), Some(aimed.strike)),
@@ -148,30 +165,17 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 let aimed = if let Verdict::Aimed(aimed) = verdict { Some(aimed) } else { None };
                 self.direct(|director, _| director.visited(time, peer, site, aimed));
             }
-            let mut add = |at, fault| {
-                self.add_fault(Arc::new(ScheduledFault::new(at, fault, self.shared.seed, self.shared.peers)));
-                self.timeline.len() as u32 - 1
-            };
             let place = match verdict {
                 Verdict::Nothing => continue,
                 Verdict::Armed(place) => place,
-                Verdict::Fired => add(time, Fault::FaultPoint { peers: one(peer), name: name.into() }),
+                Verdict::Fired => self.add_fired_fault(time, Fault::FaultPoint { peers: one(peer), name: name.into() }),
                 Verdict::Aimed(Aimed { strike, armed_at, .. }) => {
-                    add(armed_at, Fault::Strike { peers: one(peer), site: name.into(), strike })
+                    self.add_fired_fault(armed_at, Fault::Strike { peers: one(peer), site: name.into(), strike })
                 }
             };
             if F::Recorder::ON {
-                let text = match &self.timeline[place as usize].fault {
-                    Fault::Strike { strike, .. } => format!("{strike} {name}"),
-                    _ => format!("the fault point {name:?} fires"),
-                };
-                let note = Observed {
-                    kind: Kind::Note,
-                    name: String::new(),
-                    text,
-                    value: Author::Fault as u64,
-                    community: "",
-                };
+                // The notes precede the handler's own effects.
+                let note = note_of_fired(&self.timeline[place as usize].fault, name);
                 self.effects.insert(notes, Effect::Observe(Box::new(note)));
                 notes += 1;
             }
@@ -180,4 +184,19 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             self.notify(&Trigger { time, index, cause }, Hook::Fired(place as usize));
         }
     }
+
+    /// Adds a fault that a nemesis has already fired to the timeline, and returns its index there.
+    fn add_fired_fault(&mut self, at: u64, fault: Fault) -> u32 {
+        self.add_fault(Arc::new(ScheduledFault::new(at, fault, self.shared.seed, self.shared.peers)));
+        self.timeline.len() as u32 - 1
+    }
+}
+
+/// Returns the trace's note for a fault that has fired at the point or site `name`.
+fn note_of_fired(fault: &Fault, name: &str) -> Observed {
+    let text = match fault {
+        Fault::Strike { strike, .. } => format!("{strike} {name}"),
+        _ => format!("the fault point {name:?} fires"),
+    };
+    Observed { kind: Kind::Note, name: String::new(), text, value: Author::Fault as u64, community: "" }
 }

@@ -15,13 +15,14 @@ use crate::draws::{draw, pick};
 
 const MILLISECOND: u64 = 1_000_000;
 
-/// Shrinking moves a visit a little. So a strike is armed this much early, and a crash comes in the middle of a freeze
-/// of twice this length.
+/// The margin around a strike, which is needed because shrinking moves a visit a little. A strike is armed this much
+/// early, and a crash comes in the middle of a freeze of twice this length.
 pub(in crate::director) const LEEWAY: u64 = 10 * MILLISECOND;
 
+/// What a choice does: a fault, or another action of the nemesis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Move {
-    /// A fault that a seed's own nemesis has too.
+    /// A fault that needs no event, like those of the [swarm](crate::director::swarm).
     Inject(Action),
     /// Delays or duplicates messages until something has happened.
     StaleMessages,
@@ -35,7 +36,7 @@ pub(super) enum Move {
     Strike(Tactic),
 }
 
-/// Moves that cost about the same. A search shares its work among these.
+/// A group of moves that cost about the same to simulate. A search shares its work among the families.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Family {
@@ -76,13 +77,15 @@ pub(super) const MOVES: [(Move, Option<FaultKind>, u32); 27] = [
     (Move::Strike(Tactic::Damage), None, 20),
 ];
 
+/// The numbers of calls of [`Move::Calls`], with their weights.
 const BURSTS: [(u32, u32); 3] = [(3, 1), (8, 2), (30, 1)];
 
 impl Move {
     /// The [price](Move::price) of most moves.
     pub(super) const PRICE: u32 = 16;
 
-    /// Returns what it takes of a series' budget. A race needs many stalls, and they hide no other fault.
+    /// Returns how much of a sequence's budget the move uses. Stalls are cheap, because a race needs many of them, and
+    /// they hide no other fault.
     pub(super) const fn price(self) -> u32 {
         if self.is_stall() { 1 } else { Self::PRICE }
     }
@@ -96,10 +99,12 @@ impl Move {
         }
     }
 
+    /// Whether the move stalls one thread at a call or a function.
     pub(super) const fn is_stall(self) -> bool {
         matches!(self, Self::Strike(Tactic::StallAtCall | Tactic::StallAtFunction))
     }
 
+    /// Whether the move has no duration.
     pub(super) const fn is_instant(self) -> bool {
         use Tactic::{Damage, FailedSync};
         matches!(
@@ -112,12 +117,12 @@ impl Move {
         )
     }
 
-    /// Whether it can hit several peers at once.
+    /// Whether the move can hit several peers at once.
     pub(super) const fn is_plural(self) -> bool {
         matches!(self, Self::Inject(Action::Reboot | Action::Crash | Action::Demote))
     }
 
-    /// Returns the kinds of sites at which it can happen.
+    /// Returns the kinds of sites at which the move can happen.
     pub(super) const fn site_kinds(self) -> &'static [SiteKind] {
         match self {
             Self::Strike(Tactic::Pause) => &[BeforeSend, Send, BeforeSync, AfterSync, Write, Metadata],
@@ -130,10 +135,10 @@ impl Move {
         }
     }
 
-    /// Returns what it does to the thread or the host at a site.
+    /// Draws what the move does to the thread or the host at a site. Returns `None` if it does nothing there.
     pub(super) fn strike(self, rng: &mut Rng, length: u64) -> Option<Strike> {
         let length = Duration::from_millis((length / MILLISECOND).max(1));
-        let place = rng.below(1 << 30) as u32;
+        let position = rng.below(1 << 30) as u32;
         Some(match self {
             Self::Inject(Action::Reboot | Action::Crash) => Strike::Freeze(Duration::from_nanos(2 * LEEWAY)),
             Self::Strike(Tactic::Pause) => Strike::Freeze(length),
@@ -141,27 +146,35 @@ impl Move {
             Self::Strike(Tactic::FailedSync) => Strike::Fail,
             Self::Strike(Tactic::FullDisk) => Strike::FillDisk(length),
             Self::Strike(Tactic::Damage) => {
-                pick(rng, [Strike::FlipBit(place), Strike::FlipBit(place), Strike::Truncate(place)])
+                pick(rng, [Strike::FlipBit(position), Strike::FlipBit(position), Strike::Truncate(position)])
             }
             Self::Strike(_) => Strike::Stall(length),
             _ => return None,
         })
     }
 
-    /// Returns what the nemesis has to do to one target.
-    pub(super) fn command(self, rng: &mut Rng, scope: &Scope, event: Event, peer: u32, length: u64) -> Option<Command> {
+    /// Draws what the nemesis has to do to one target. Returns `None` if the strike is all that the move does.
+    pub(super) fn command(
+        self,
+        rng: &mut Rng,
+        scope: &Scope,
+        event: Event,
+        target: u32,
+        length: u64,
+    ) -> Option<Command> {
         Some(match self {
-            // These delay a message by their length, also at their end. It must arrive long before the run has settled.
+            // These faults delay a message by their length, even one that is sent at their end. That message must
+            // arrive long before the run has settled.
             Self::Inject(action @ (Action::Reorder | Action::Duplicate | Action::Demote)) => {
-                Command::Inject(Injection { action, length: length.min(scope.duration / 2) }, peer)
+                Command::Inject { injection: Injection { action, length: length.min(scope.duration / 2) }, target }
             }
-            Self::Inject(action) => Command::Inject(Injection { action, length }, peer),
-            Self::StaleMessages => Command::Capture(Capture::draw(rng, scope, event, peer, length)),
-            Self::Calls => Command::Calls { peer, calls: draw(rng, &BURSTS) },
+            Self::Inject(action) => Command::Inject { injection: Injection { action, length }, target },
+            Self::StaleMessages => Command::Capture(Capture::draw(rng, scope, event, target, length)),
+            Self::Calls => Command::Calls { peer: target, calls: draw(rng, &BURSTS) },
             Self::Resolve => Command::Resolve,
             Self::Request => {
                 let action = Action::Request(rng.below(scope.requests as u64) as usize);
-                Command::Inject(Injection { action, length }, peer)
+                Command::Inject { injection: Injection { action, length }, target }
             }
             Self::Strike(_) => return None,
         })

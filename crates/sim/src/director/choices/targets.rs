@@ -2,25 +2,27 @@
 
 use rumormill_core::Rng;
 
-use super::{Context, Event, Part, Scope};
+use super::{Context, Event, Scope};
 use crate::draws::draw;
 
+/// A rule that selects the peers once the choice happens.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Targets {
     /// The peer at which the event has happened.
     Actor,
-    /// The receiver of its message, or else any peer.
+    /// The receiver of the event's message, or any peer if there is no message.
     Receiver,
     Any,
     /// The target of the previous choice.
     Previous,
-    /// Any peer but that one.
+    /// Any one peer but the previous target.
     Other,
-    /// All peers but that one.
+    /// All peers but the previous target.
     Others,
     All,
 }
 
+/// The rules with their weights. Those that select a single peer come first.
 const TARGETS: [(Targets, u32); 7] = [
     (Targets::Actor, 6),
     (Targets::Receiver, 2),
@@ -31,21 +33,21 @@ const TARGETS: [(Targets, u32); 7] = [
     (Targets::All, 1),
 ];
 
-/// So many of [`TARGETS`] are one peer.
+/// The number of rules in [`TARGETS`] that select a single peer.
 const SINGULAR: usize = 5;
 
 /// The most peers that one choice hits.
 const PEERS_MAX: usize = 8;
 
-impl Part for Targets {
-    fn draw(rng: &mut Rng, context: &Context<'_>) -> Self {
+impl Targets {
+    /// Draws a rule that suits the context's fault.
+    pub(super) fn draw(rng: &mut Rng, context: &Context<'_>) -> Self {
         draw(rng, if context.fault.is_plural() { &TARGETS } else { &TARGETS[..SINGULAR] })
     }
-}
 
-impl Targets {
-    /// Whether a visit of this peer can trigger the choice. A strike hits the host at the site.
-    pub(super) fn may_act(self, peer: u32, previous: Option<u32>) -> bool {
+    /// Whether a visit of this peer can trigger the choice. A strike hits the host at the site, so that host must fit
+    /// the rule. `previous` is the target of the previous choice.
+    pub(super) fn may_trigger(self, peer: u32, previous: Option<u32>) -> bool {
         match self {
             Self::Previous => previous.is_none_or(|previous| previous == peer),
             Self::Other => previous != Some(peer),
@@ -53,23 +55,33 @@ impl Targets {
         }
     }
 
-    /// Returns the targets of a choice that has struck a host at a site.
-    pub(super) fn around(self, host: u32, scope: &Scope) -> Vec<u32> {
-        let others = scope.victims.iter().copied().filter(|peer| self == Self::All && *peer != host);
-        [host].into_iter().chain(others).take(PEERS_MAX).collect()
+    /// Returns the targets of a choice that has struck `host` at a site. That host comes first.
+    pub(super) fn resolve_at_site(self, host: u32, scope: &Scope) -> Vec<u32> {
+        let mut targets = vec![host];
+        if self == Self::All {
+            targets.extend(victims_except(host, scope));
+            targets.truncate(PEERS_MAX);
+        }
+        targets
     }
 
+    /// Draws the targets of a choice that happens at `event` without a strike.
     pub(super) fn resolve(self, rng: &mut Rng, event: Event, previous: Option<u32>, scope: &Scope) -> Vec<u32> {
         let previous = previous.unwrap_or(event.peer);
-        let others = || Vec::from_iter(scope.victims.iter().copied().filter(|peer| *peer != previous));
-        match (self, event.flight) {
-            (Self::Actor, _) => vec![event.peer],
-            (Self::Receiver, Some(flight)) => vec![flight.to],
-            (Self::Receiver | Self::Any, _) => vec![scope.any_target(rng)],
-            (Self::Previous, _) => vec![previous],
-            (Self::Other, _) => vec![rng.choose(&others()).copied().unwrap_or(previous)],
-            (Self::Others, _) if scope.victims.len() > 1 => rng.sample(&others(), PEERS_MAX).into_vec(),
-            (Self::Others | Self::All, _) => rng.sample(&scope.victims, PEERS_MAX).into_vec(),
+        match self {
+            Self::Actor => vec![event.peer],
+            Self::Receiver if let Some(flight) = event.flight => vec![flight.to],
+            Self::Receiver | Self::Any => vec![scope.any_target(rng)],
+            Self::Previous => vec![previous],
+            Self::Other => vec![rng.choose(&victims_except(previous, scope)).copied().unwrap_or(previous)],
+            Self::Others if scope.victims.len() > 1 => {
+                rng.sample(&victims_except(previous, scope), PEERS_MAX).into_vec()
+            }
+            Self::Others | Self::All => rng.sample(&scope.victims, PEERS_MAX).into_vec(),
         }
     }
+}
+
+fn victims_except(excluded: u32, scope: &Scope) -> Vec<u32> {
+    scope.victims.iter().copied().filter(|peer| *peer != excluded).collect()
 }

@@ -28,11 +28,12 @@ mod odds {
     pub const GROUP_MEMBER: f64 = 0.5;
     /// A fault affects the target's links with all peers.
     pub const ALL_PARTNERS: f64 = 0.4;
-    /// It affects what the target sends, and not what it gets.
+    /// A fault affects what the target sends, and not what it gets.
     pub const OUTBOUND: f64 = 0.6;
 }
 
 impl ActiveNemesis {
+    /// Adds the fault for an action at `target` to `out`, and schedules its recovery for `length` later.
     pub(super) fn inject(
         &mut self,
         time: u64,
@@ -45,24 +46,24 @@ impl ActiveNemesis {
         if time < self.quiet_until {
             return;
         }
-        let is_victim = self.scope.victims.binary_search(&target).is_ok() && run_view.is_up(target);
+        let is_running_victim = self.is_victim(target) && run_view.is_up(target);
         let peers = one(target);
         let (fault, recovery) = match action {
             Action::Crash | Action::Reboot | Action::CrashSeveral | Action::Kill => {
                 let length = if action == Action::Reboot { 1 } else { nanos(length) };
-                let targets = if action == Action::CrashSeveral { self.group(target) } else { vec![target] };
-                let end = (action != Action::Kill).then_some(time + length);
+                let targets = if action == Action::CrashSeveral { self.draw_group(target) } else { vec![target] };
+                let end = if action == Action::Kill { None } else { Some(time + length) };
                 for target in targets {
                     let way = self.swarm.way_down(&self.nemesis.kinds, time, target);
                     self.crash(time, end, target, way, run_view, out);
                 }
                 return;
             }
-            Action::Pause | Action::Clock if !is_victim => return,
+            Action::Pause | Action::Clock if !is_running_victim => return,
             Action::Pause => (Fault::Pause { peers: peers.clone() }, Some(Fault::Resume { peers })),
             Action::Clock => {
-                let offset_ns = nanos(length) as i64 * [-1, 1][self.rng.below(2) as usize];
-                let drift_ppm = [-200_000, 0, 0, 200_000][self.rng.below(4) as usize];
+                let offset_ns = nanos(length) as i64 * pick(&mut self.rng, [-1, 1]);
+                let drift_ppm = pick(&mut self.rng, [-200_000, 0, 0, 200_000]);
                 let reset = Fault::Clock { peers: peers.clone(), offset_ns: 0, drift_ppm: 0 };
                 (Fault::Clock { peers, offset_ns, drift_ppm }, Some(reset))
             }
@@ -70,37 +71,33 @@ impl ActiveNemesis {
                 if self.rng.chance(odds::DROP_IN_FLIGHT) {
                     out.push((time, Fault::DropInFlight));
                 }
-                (self.partition(action, target), Some(Fault::Heal))
+                (self.draw_partition(action, target), Some(Fault::Heal))
             }
             Action::Drop | Action::Hold => {
                 self.lasts_until = self.lasts_until.max(time + nanos(length));
-                let (from, to) = self.links(target);
-                let action = if action == Action::Drop { Intercept::DropFor } else { Intercept::HoldFor };
-                (Fault::Intercept { messages: Messages { from, to, kind: None }, action: action(length) }, None)
+                let (from, to) = self.draw_links(target);
+                let action =
+                    if action == Action::Drop { Intercept::DropFor(length) } else { Intercept::HoldFor(length) };
+                (Fault::Intercept { messages: Messages { from, to, kind: None }, action }, None)
             }
             Action::Lossy | Action::Reorder | Action::Duplicate | Action::Demote => {
                 let (from, to) = match action {
                     Action::Demote => {
                         let receiver = self.any_peer();
-                        (peers, Peers::Numbers(self.group(receiver)))
+                        (peers, Peers::Numbers(self.draw_group(receiver)))
                     }
                     _ if self.rng.chance(odds::ALL_LINKS) => (Peers::All, Peers::All),
-                    _ => self.links(target),
+                    _ => self.draw_links(target),
                 };
-                let conditions = Some(self.conditions(action, length));
+                let conditions = Some(self.draw_conditions(action, length));
                 let reset = Fault::Link { from: from.clone(), to: to.clone(), conditions: None };
                 (Fault::Link { from, to, conditions }, Some(reset))
             }
             Action::Request(index) => {
                 let other = self.any_peer();
                 let text = self.nemesis.requests[index].replace("{peer}", &other.to_string());
-                (
-                    Fault::Request {
-                        peers: if self.rng.chance(odds::REQUEST_TO_ALL) { Peers::All } else { peers },
-                        text,
-                    },
-                    None,
-                )
+                let peers = if self.rng.chance(odds::REQUEST_TO_ALL) { Peers::All } else { peers };
+                (Fault::Request { peers, text }, None)
             }
         };
         out.push((time, fault));
@@ -121,13 +118,12 @@ impl ActiveNemesis {
         run_view: &dyn RunView,
         out: &mut Decided,
     ) {
-        // A restart waits for a graceful stop, which can thus outlast its fault.
-        let overdue =
-            || run_view.stopping(&mut self.scope.victims.iter().copied().filter(|peer| !self.down.contains(peer)));
-        let has_room = self.nemesis.down_max.is_none_or(|most| self.down.len() + overdue() < most as usize)
-            && (end.is_some() || 2 * (self.killed + 1) < self.scope.victims.len());
         let is_running = run_view.is_up(peer) && run_view.stopping(&mut [peer].into_iter()) == 0;
-        if !has_room || self.scope.victims.binary_search(&peer).is_err() || !is_running || self.down.contains(&peer) {
+        if !self.is_victim(peer) || !is_running || self.down.contains(&peer) || self.is_at_down_max(run_view) {
+            return;
+        }
+        // Only a minority of the victims may stay down for good.
+        if end.is_none() && 2 * (self.killed + 1) >= self.scope.victims.len() {
             return;
         }
         self.down.push(peer);
@@ -138,24 +134,41 @@ impl ActiveNemesis {
             _ => Fault::Crash { peers: one(peer) },
         };
         out.push((time, fault));
-        let Some(end) = end else { return self.killed += 1 };
+        let Some(end) = end else {
+            self.killed += 1;
+            return;
+        };
         let is_lost = self.may_lose_disk.binary_search(&peer).is_ok() && self.rng.chance(odds::LOST_DISK);
         let disk = if is_lost { DiskFate::Lost } else { DiskFate::Kept };
         self.recoveries.push((end, Fault::Restart { peers: one(peer), disk }));
     }
 
-    fn partition(&mut self, action: Action, target: u32) -> Fault {
+    fn is_victim(&self, peer: u32) -> bool {
+        self.scope.victims.binary_search(&peer).is_ok()
+    }
+
+    /// Whether as many peers are down as the nemesis allows.
+    fn is_at_down_max(&self, run_view: &dyn RunView) -> bool {
+        let Some(down_max) = self.nemesis.down_max else { return false };
+        // A restart waits for a graceful stop, so a peer can still be stopping after its fault has ended.
+        let mut others = self.scope.victims.iter().copied().filter(|peer| !self.down.contains(peer));
+        self.down.len() + run_view.stopping(&mut others) >= down_max as usize
+    }
+
+    /// Draws the partition or the cut for an action.
+    fn draw_partition(&mut self, action: Action, target: u32) -> Fault {
         match action {
             Action::Isolate => Fault::Partition { groups: vec![one(target)] },
-            Action::Split => Fault::Partition { groups: vec![Peers::Numbers(self.group(target))] },
+            Action::Split => Fault::Partition { groups: vec![Peers::Numbers(self.draw_group(target))] },
             _ => {
-                let (from, to) = self.links(target);
+                let (from, to) = self.draw_links(target);
                 Fault::Cut { from, to, both: self.rng.chance(odds::BOTH_WAYS) }
             }
         }
     }
 
-    fn conditions(&mut self, action: Action, length: Duration) -> Conditions {
+    /// Draws the conditions of the links that an action degrades.
+    fn draw_conditions(&mut self, action: Action, length: Duration) -> Conditions {
         let share = pick(&mut self.rng, odds::AFFECTED);
         let reordered = Conditions { reordering: share, reordering_by: length, ..Conditions::default() };
         match action {
@@ -167,12 +180,12 @@ impl ActiveNemesis {
     }
 
     /// Returns `target` plus each other peer with probability 1/2.
-    fn group(&mut self, target: u32) -> Vec<u32> {
+    fn draw_group(&mut self, target: u32) -> Vec<u32> {
         (1..=self.peers).filter(|&peer| peer == target || self.rng.chance(odds::GROUP_MEMBER)).collect()
     }
 
     /// Picks random inbound or outbound links of `target`, as (senders, receivers).
-    fn links(&mut self, target: u32) -> (Peers, Peers) {
+    fn draw_links(&mut self, target: u32) -> (Peers, Peers) {
         let other = self.any_peer();
         let others = if other == target || self.rng.chance(odds::ALL_PARTNERS) { Peers::All } else { one(other) };
         if self.rng.chance(odds::OUTBOUND) { (one(target), others) } else { (others, one(target)) }

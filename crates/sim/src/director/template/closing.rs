@@ -1,6 +1,6 @@
 //! Ends a run of a template with an `eventually_` or a `finally_` command.
 //!
-//! It goes only by the hosts' notes, so it also keeps the rules in a plan that has been shrunk.
+//! The decisions depend only on the hosts' notes, so the rules of templates also hold in a plan that has been shrunk.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,32 +14,41 @@ use crate::director::goals;
 use crate::event::Observed;
 use crate::steering::{RunView, one};
 
-/// How often it looks whether the commands have ended, in nanoseconds.
+/// The interval between two checks whether the commands have ended, in nanoseconds.
 const POLL: u64 = 20_000_000;
 
 /// The share of the runs in which an `eventually_` command does not wait for the others.
 const EARLY_KILL_CHANCE: f64 = 0.25;
 
+/// The last command of a run, and the wait for the commands before it.
 #[derive(Clone)]
 pub(in crate::director) struct Closing {
     template: Template,
-    /// How long the other commands have to end, and then its own.
+    /// How long the other commands have to end. The closing command then gets as long again.
     within: u64,
     /// The host of each running command, by its call.
     running: BTreeMap<u64, u32>,
     has_started_driver: bool,
+    /// Whether a command has ended without an outcome, because it or its host was killed.
     has_killed: bool,
-
     stage: Stage,
 }
 
 #[derive(Clone)]
 enum Stage {
     NotBegun,
-    Draining { until: u64 },
+    /// The other commands may still end.
+    Draining {
+        until: u64,
+    },
+    /// The other commands have ended or been killed, and this one starts at the next step.
     Chosen(Command),
-    Running { name: String, until: u64 },
-
+    /// The closing command runs.
+    Running {
+        name: String,
+        until: u64,
+    },
+    /// The closing command of this name has not ended in time.
     Unfinished(String),
     Over,
 }
@@ -50,7 +59,7 @@ impl Closing {
         Self { template, within, running: BTreeMap::new(), has_started_driver: false, has_killed: false, stage }
     }
 
-    /// Returns the name of its command, if that has not ended in time.
+    /// Returns the name of the closing command, if that has not ended in time.
     pub fn unfinished(&self) -> Option<&str> {
         if let Stage::Unfinished(name) = &self.stage { Some(name) } else { None }
     }
@@ -62,18 +71,19 @@ impl Closing {
                 self.running.insert(note.value, peer);
             }
             COMPLETED => {
-                self.has_killed |= self.running.remove(&note.value).is_some() && success_of(&note.text).is_none()
+                let was_running = self.running.remove(&note.value).is_some();
+                self.has_killed |= was_running && success_of(&note.text).is_none();
             }
             // A host shows its name when it boots.
             LABEL => {
-                self.has_killed |= self.running.extract_if(.., |_, host| *host == peer).count() > 0;
+                self.has_killed |= self.running.values().any(|host| *host == peer);
+                self.running.retain(|_, host| *host != peer);
             }
-
             _ => {}
         }
     }
 
-    /// Takes its next step, and returns when the one after that is due.
+    /// Takes the next step, and returns when the one after that is due, or `None` if there is none.
     pub fn wake(&mut self, time: u64, run_view: &dyn RunView, entries: &mut Vec<Fault>) -> Option<u64> {
         self.stage = match self.stage.clone() {
             Stage::NotBegun => {
@@ -91,9 +101,9 @@ impl Closing {
             Stage::Draining { .. } => match self.choose() {
                 Some(command) => {
                     let hosts: BTreeSet<u32> = self.running.values().copied().collect();
-                    entries.extend(
-                        hosts.into_iter().map(|host| Fault::Request { peers: one(host), text: KILL_COMMANDS.into() }),
-                    );
+                    for host in hosts {
+                        entries.push(Fault::Request { peers: one(host), text: KILL_COMMANDS.into() });
+                    }
                     Stage::Chosen(command)
                 }
                 None => Stage::Over,
@@ -106,16 +116,22 @@ impl Closing {
             Stage::Running { .. } => Stage::Over,
             last @ (Stage::Unfinished(_) | Stage::Over) => last,
         };
-        (!matches!(self.stage, Stage::Unfinished(_) | Stage::Over)).then_some(time + POLL)
+        match self.stage {
+            Stage::Unfinished(_) | Stage::Over => None,
+            _ => Some(time + POLL),
+        }
     }
 
+    /// Draws the closing command. None runs unless a driver has started, and a `finally_` command runs only if all
+    /// commands have ended by themselves.
     fn choose(&self) -> Option<Command> {
+        if !self.has_started_driver {
+            return None;
+        }
         let have_all_ended = !self.has_killed && self.running.is_empty();
         // The order does not depend on which may run, so that shrinking seldom changes the choice.
         let mut commands = self.template.with_role(|role| matches!(role, Role::Eventually | Role::Finally));
         self.template.rng("closing").shuffle(&mut commands);
-        commands
-            .into_iter()
-            .find(|command| self.has_started_driver && (command.role == Role::Eventually || have_all_ended))
+        commands.into_iter().find(|command| command.role == Role::Eventually || have_all_ended)
     }
 }
