@@ -51,7 +51,7 @@ mod answers;
 mod choices;
 mod clients;
 mod final_reads;
-mod ghosts;
+mod deferred;
 mod goals;
 mod nemesis;
 mod quiet;

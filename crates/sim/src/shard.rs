@@ -38,7 +38,7 @@ mod director_hooks;
 mod effects;
 mod fault_points;
 mod faults;
-mod ghosts;
+mod deferred;
 pub(crate) mod guards;
 mod input;
 pub(crate) mod intercept;
@@ -131,7 +131,7 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     pub(crate) observer: Option<Box<dyn observer::Observer<P>>>,
     pub(crate) monitor: Option<Box<InvariantMonitor<P>>>,
     pub(crate) intercepts: Sparse<intercept::Intercepts<EventOf<P, F>>>,
-    open_delays: Vec<ghosts::OpenDelay<EventOf<P, F>>>,
+    open_delays: Vec<deferred::OpenDelay<EventOf<P, F>>>,
     pub(crate) sessions: Option<Box<sessions::Sessions<EventOf<P, F>>>>,
     pub(crate) fault_points: fault_points::FaultPoints,
     /// The time of the last [`Fault::Reseed`].

@@ -15,7 +15,7 @@ use rumormill_core::time::nanos;
 
 use super::choices::{Capture, Choices, Event, Scope};
 use super::clients::Burst;
-use super::ghosts::DeferredMessages;
+use super::deferred::DeferredMessages;
 use super::swarm::{Action, Injection, Reaction, SwarmConfig};
 use crate::draws::log_uniform;
 use crate::steering::{Decided, Deferral, InFlight, RunView, Signal};

@@ -1,10 +1,10 @@
-//! Selects the messages that a choice [defers](crate::director::ghosts).
+//! Selects the messages that a choice [defers](crate::director::deferred).
 
 use rumormill_core::Rng;
 use rumormill_core::plan::FaultKind;
 
 use super::{Event, Scope};
-use crate::director::ghosts::{Release, WaitsFor};
+use crate::director::deferred::{Release, WaitsFor};
 use crate::draws::{draw, part_of, pick, toss, weighted};
 use crate::steering::InFlight;
 
