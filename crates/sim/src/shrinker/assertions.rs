@@ -1,23 +1,51 @@
-//! The first steps for a failed assertion of a program. It often fails in a run's last command, long after its cause.
+//! The first passes for a failed assertion of a program. An assertion often fails in a run's last command, long after
+//! its cause.
 
-use rumormill_core::plan::{Fault, Timed};
+use rumormill_core::plan::Fault;
 
 use super::Shrinker;
+use super::retries::ShortRetries;
 use crate::Settings;
 use crate::recoveries::is_input;
-use crate::search::liveness::without_faults;
 
-/// The faults and commands get this part of their time, in at most so many runs.
-const ROUNDS: [(u32, u32); 2] = [(8, 8), (3, 4)];
+/// The retries in which the faults and commands get only a part of their time, the shortest first.
+const RETRIES: [ShortRetries; 2] = [ShortRetries { divisor: 8, runs: 8 }, ShortRetries { divisor: 3, runs: 4 }];
 
-fn shortened(adaptive: &Settings, part: u32) -> Settings {
+impl Shrinker<'_> {
+    /// Tries a run without faults, then shorter runs, then one without strikes, and then one without each peer's
+    /// faults.
+    pub(super) fn shrink_assertion(&mut self, is_expensive_to_find: bool) {
+        if self.remove_all_faults() {
+            return;
+        }
+        // All that precedes a late cause gives it its timing and cannot be removed, so a shorter run must be a new one.
+        if !is_expensive_to_find && self.adaptive.plan.is_adaptive() {
+            for ShortRetries { divisor, runs } in RETRIES {
+                if self.retry(&shortened(&self.adaptive, divisor), runs) {
+                    break;
+                }
+            }
+        }
+        self.attempt_plan(|plan| plan.faults.retain(|timed| !matches!(timed.fault, Fault::Strike { .. })));
+        // The services differ, and mostly the faults of only one matter.
+        let Settings { seed, peers, .. } = self.best;
+        for peer in 1..=peers {
+            self.attempt_plan(|plan| {
+                plan.faults.retain(|timed| is_input(&timed.fault) || !hits_only(&timed.fault, peer, seed, peers));
+            });
+        }
+    }
+}
+
+/// Returns adaptive settings in which the durations and the number of calls are divided by `divisor`.
+fn shortened(adaptive: &Settings, divisor: u32) -> Settings {
     let mut short = adaptive.clone();
     for timed in &mut short.plan.faults {
         match &mut timed.fault {
-            Fault::Nemesis(nemesis) => nemesis.duration /= part,
+            Fault::Nemesis(nemesis) => nemesis.duration /= divisor,
             Fault::Clients(clients) => {
-                clients.duration /= part;
-                clients.count = clients.count.div_ceil(part);
+                clients.duration /= divisor;
+                clients.count = clients.count.div_ceil(divisor);
             }
             _ => {}
         }
@@ -25,27 +53,7 @@ fn shortened(adaptive: &Settings, part: u32) -> Settings {
     short
 }
 
-impl Shrinker<'_> {
-    pub(super) fn shrink_assertion(&mut self, is_rare: bool) {
-        let calm = without_faults(&self.best);
-        if calm == self.best || self.attempt(calm) {
-            return;
-        }
-        // All that precedes a late cause gives it its timing, and so cannot be removed.
-        let may_retry = !is_rare && self.adaptive.plan.is_adaptive();
-        for (part, runs) in ROUNDS.into_iter().filter(|_| may_retry) {
-            let short = shortened(&self.adaptive, part);
-            if (0..runs).any(|_| self.retry(&short)) {
-                break;
-            }
-        }
-        self.attempt_plan(|plan| plan.faults.retain(|timed| !matches!(timed.fault, Fault::Strike { .. })));
-        // The services differ, and mostly the faults of only one matter.
-        let Settings { seed, peers, .. } = self.best;
-        for peer in 1..=peers {
-            let hits_it =
-                |timed: &Timed| matches!(timed.fault.peers()[..], [only] if only.resolve(seed, peers) == [peer]);
-            self.attempt_plan(|plan| plan.faults.retain(|timed| is_input(&timed.fault) || !hits_it(timed)));
-        }
-    }
+/// Whether a fault names `peer` and no other, in a run with this seed and number of peers.
+fn hits_only(fault: &Fault, peer: u32, seed: u64, peers: u32) -> bool {
+    matches!(fault.peers()[..], [selection] if selection.resolve(seed, peers) == [peer])
 }

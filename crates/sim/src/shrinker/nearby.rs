@@ -1,4 +1,5 @@
-//! Accepts a smaller plan if one of its neighbours fails. Without that, an entry stays merely for the timing that it gives.
+//! Accepts a smaller plan if one of its neighbours fails. Otherwise an entry would stay merely for its effect on
+//! timing.
 
 use std::time::Duration;
 
@@ -6,37 +7,58 @@ use rumormill_core::Instant;
 use rumormill_core::plan::Plan;
 
 use super::Shrinker;
-use crate::Settings;
-use crate::director::Director;
+use crate::director::{Director, Heard};
 use crate::engine::Control;
 use crate::search::neighbours::{Distance, Neighbours};
+use crate::{Digest, Settings};
 
-/// Returns the time of the first entry in which two plans differ.
+/// The events that the director has observed in one run. In a neighbour, an entry follows the same event as in that
+/// run.
+pub(super) struct Observations {
+    /// The digest of the run.
+    digest: Digest,
+    events: Heard,
+}
+
+/// Returns the time of the first entry in which two plans differ, or zero if they have the same entries.
 pub(super) fn first_difference(one: &Plan, other: &Plan) -> Duration {
     let shared = one.faults.iter().zip(&other.faults).take_while(|(ours, theirs)| ours == theirs).count();
-    [one, other].iter().filter_map(|plan| plan.faults.get(shared)).map(|timed| timed.at).min().unwrap_or_default()
+    match (one.faults.get(shared), other.faults.get(shared)) {
+        (Some(ours), Some(theirs)) => ours.at.min(theirs.at),
+        (Some(only), None) | (None, Some(only)) => only.at,
+        (None, None) => Duration::ZERO,
+    }
 }
 
 impl Shrinker<'_> {
     /// Runs one neighbour of a candidate that lacks some of the best run's entries, and accepts it if it fails.
     pub(super) fn attempt_neighbour(&mut self, candidate: &Settings) -> bool {
         let moment = first_difference(&self.best.plan, &candidate.plan);
-        let Some(neighbours) = self.neighbours_of_best(moment).map(|all| all.without_some(candidate)) else {
-            return false;
-        };
+        let Some(neighbours_of_best) = self.neighbours_of_best(moment) else { return false };
+        let neighbours = neighbours_of_best.without_some(candidate);
+
         let number = 2 * self.tries + 1;
-        let (subject, purpose) = (&self.search.subject, self.purpose);
-        let run = self.drive(moment, self.horizon(), || neighbours.start(subject, number, Distance::Near, purpose));
-        let failing = run.filter(|run| self.fails(&run.report())).map(|run| neighbours.settings_of(&run));
-        failing.is_some_and(|settings| self.attempt(settings))
+        let subject = &self.search.subject;
+        let purpose = self.purpose;
+        let run = self.run_from(moment, self.horizon(), || neighbours.start(subject, number, Distance::Near, purpose));
+        let Some(run) = run else { return false };
+        if !self.fails(&run.report()) {
+            return false;
+        }
+        let settings = neighbours.settings_of(&run);
+        drop(run);
+        self.attempt(settings)
     }
 
+    /// Returns the neighbours that differ from the best run from `moment` on. A new best run is first observed once.
     fn neighbours_of_best(&mut self, moment: Duration) -> Option<Neighbours> {
-        if self.heard.as_ref().is_none_or(|(digest, _)| *digest != self.report.digest) {
+        let digest = self.report.digest;
+        if self.observations.as_ref().is_none_or(|observations| observations.digest != digest) {
             let best = self.best.clone();
             let mut run = self.run(&best, Instant::MAX, |run| Director::listen(run, &best))?;
-            self.heard = Some((self.report.digest, Director::take_heard(&mut run)));
+            self.observations = Some(Observations { digest, events: Director::take_heard(&mut run) });
         }
-        self.heard.as_ref().map(|(_, heard)| Neighbours::tied(&self.best, moment, heard))
+        let observations = self.observations.as_ref()?;
+        Some(Neighbours::tied(&self.best, moment, &observations.events))
     }
 }
