@@ -1,9 +1,9 @@
 //! Finds what a client has really sent for an operation, and what the servers have answered.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use super::Recorded;
-use super::facts::Operation;
+use super::facts::{Call, Operation};
 use super::journal::{Input, Journal, Step};
 
 /// The deliveries of a request on one connection, and that of its answer.
@@ -12,57 +12,114 @@ pub(super) struct Exchange<'a> {
     pub answer: Option<&'a Step>,
 }
 
-/// Returns the deliveries of data, each with its sender.
-pub(super) fn deliveries(journal: &Journal) -> impl DoubleEndedIterator<Item = (u32, &Step)> + Clone {
-    journal.steps.iter().filter_map(|step| match step.input {
-        Input::Message { from, .. } if !step.input.is_transport() && journal.details.get(&step.id)?.has_payload() => {
-            Some((from, step))
-        }
-        _ => None,
+/// A step in which a peer receives data.
+#[derive(Clone, Copy)]
+pub(super) struct Delivery<'a> {
+    /// The sender.
+    pub from: u32,
+    pub step: &'a Step,
+}
+
+/// A connection of a known client to a server.
+#[derive(PartialEq)]
+struct Connection<'a> {
+    server: u32,
+    /// The client's port and the server's, if the messages are packets.
+    ports: Option<(&'a str, &'a str)>,
+}
+
+impl<'a> Connection<'a> {
+    fn of_request(journal: &'a Journal, request: &Step) -> Self {
+        Self { server: request.peer, ports: ports(journal, request) }
+    }
+
+    fn of_answer(journal: &'a Journal, answer: Delivery<'_>) -> Self {
+        let ports = ports(journal, answer.step).map(|(server, client)| (client, server));
+        Self { server: answer.from, ports }
+    }
+}
+
+/// Returns the ports of a packet's sender and receiver. A packet's text ends with them, as in ` 4000→80)`.
+fn ports<'a>(journal: &'a Journal, step: &Step) -> Option<(&'a str, &'a str)> {
+    let text = &journal.details.get(&step.id)?.text;
+    let (_, last_word) = text.rsplit_once(' ')?;
+    last_word.strip_suffix(')')?.split_once('→')
+}
+
+/// Returns the deliveries of data, in order.
+pub(super) fn deliveries(journal: &Journal) -> impl Iterator<Item = Delivery<'_>> {
+    journal.steps.iter().filter_map(|step| {
+        let Input::Message { from, .. } = step.input else { return None };
+        let has_data = !step.input.is_transport() && journal.details.get(&step.id)?.has_payload();
+        if has_data { Some(Delivery { from, step }) } else { None }
     })
 }
 
-/// Returns the ports of a packet's sender and receiver, with which its text ends.
-fn ports<'a>(journal: &'a Journal, step: &Step) -> Option<(&'a str, &'a str)> {
-    journal.details.get(&step.id)?.text.rsplit_once(' ')?.1.strip_suffix(')')?.split_once('→')
-}
-
-/// Returns the exchanges of an operation. If its client had another one in progress, whose they are is unknown.
+/// Returns the exchanges of a client's call that has a reply.
+///
+/// Returns none if the client had another call in progress, because it is then unknown which call they belong to.
 pub(super) fn of<'a>(run: &'a Recorded, operation: &Operation) -> Vec<Exchange<'a>> {
-    let (journal, calls) = (&run.journal, &run.facts.calls);
-    let Some(&(client, invoked, Some(replied))) = calls.get(&operation.id).filter(|_| operation.owner.is_none()) else {
+    let journal = &run.journal;
+    let calls = &run.facts.calls;
+    let Some(&Call { client, invoked, replied: Some(replied) }) = calls.get(&operation.id) else { return Vec::new() };
+    let overlaps_another_call = calls.iter().any(|(&id, other)| {
+        id != operation.id
+            && other.client == client
+            && other.invoked < replied
+            && other.replied.is_none_or(|end| end > invoked)
+    });
+    if operation.owner.is_some() || overlaps_another_call {
         return Vec::new();
-    };
-    let overlaps = |(id, (its_client, start, end)): (&u64, &(u32, u64, Option<u64>))| {
-        *id != operation.id && *its_client == client && *start < replied && end.is_none_or(|end| end > invoked)
-    };
-    let mut exchanges: Vec<Exchange<'a>> = Vec::new();
-    let is_alone = !calls.iter().any(overlaps);
-    for (from, step) in deliveries(journal).filter(|(_, step)| is_alone && (invoked..=replied).contains(&step.time)) {
-        let is_request = from == client;
-        // Seen from the client: the server, the client's port and the server's.
-        let connection = |step: &Step| (step.peer, ports(journal, step));
-        let own = if is_request { connection(step) } else { (from, ports(journal, step).map(|(from, to)| (to, from))) };
-        let open = exchanges.iter_mut().rfind(|exchange| connection(exchange.requests[0]) == own);
-        match (open.filter(|exchange| exchange.answer.is_none()), is_request) {
-            (Some(exchange), true) => exchange.requests.push(step),
-            (None, true) => exchanges.push(Exchange { requests: vec![step], answer: None }),
-            (Some(exchange), false) if step.peer == client => exchange.answer = Some(step),
-            _ => {}
+    }
+
+    let mut exchanges = Vec::new();
+    for delivery in deliveries(journal).filter(|delivery| (invoked..=replied).contains(&delivery.step.time)) {
+        let step = delivery.step;
+        if delivery.from == client {
+            match unanswered_on(&Connection::of_request(journal, step), &mut exchanges, journal) {
+                Some(exchange) => exchange.requests.push(step),
+                None => exchanges.push(Exchange { requests: vec![step], answer: None }),
+            }
+        } else if step.peer == client
+            && let Some(exchange) = unanswered_on(&Connection::of_answer(journal, delivery), &mut exchanges, journal)
+        {
+            exchange.answer = Some(step);
         }
     }
     exchanges
 }
 
+/// Returns the last exchange on a connection, unless it has been answered.
+fn unanswered_on<'a, 'b>(
+    connection: &Connection<'_>,
+    exchanges: &'b mut [Exchange<'a>],
+    journal: &Journal,
+) -> Option<&'b mut Exchange<'a>> {
+    let last =
+        exchanges.iter_mut().rfind(|exchange| Connection::of_request(journal, exchange.requests[0]) == *connection);
+    last.filter(|exchange| exchange.answer.is_none())
+}
+
 /// Returns, for each server that has fallen silent, the first request after its last answer to any client.
 pub(super) fn first_unanswered(run: &Recorded) -> Vec<&Step> {
-    let clients = BTreeSet::from_iter(run.facts.calls.values().map(|(client, ..)| *client));
-    let all = deliveries(&run.journal);
-    let requests = all.clone().filter(|(from, step)| clients.contains(from) && !clients.contains(&step.peer));
-    let first_of = |server: u32| {
-        let answer = all.clone().rfind(|(from, step)| *from == server && clients.contains(&step.peer));
-        let last_answered = answer.and_then(|(_, step)| step.origin);
-        requests.clone().map(|(_, step)| step).find(|step| step.peer == server && Some(step.id) > last_answered)
-    };
-    BTreeSet::from_iter(requests.clone().map(|(_, step)| step.peer)).into_iter().filter_map(first_of).collect()
+    let clients = run.facts.clients();
+    // For each server, the id of the step that sent its last delivered answer.
+    let mut last_answers = BTreeMap::new();
+    let mut requests = Vec::new();
+    for Delivery { from, step } in deliveries(&run.journal) {
+        if clients.contains(&step.peer) {
+            last_answers.insert(from, step.origin);
+        } else if clients.contains(&from) {
+            requests.push(step);
+        }
+    }
+
+    let mut first_by_server = BTreeMap::new();
+    for request in requests {
+        let last_answer = last_answers.get(&request.peer).copied().flatten();
+        if last_answer.is_none_or(|id| request.id > id) {
+            first_by_server.entry(request.peer).or_insert(request);
+        }
+    }
+    first_by_server.into_values().collect()
 }

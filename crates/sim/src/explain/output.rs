@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use rumormill_core::coverage::hash;
 use rumormill_core::facts::Author;
@@ -16,11 +17,13 @@ const LAST_MAX: usize = 2;
 const DAMAGE: [&str; 10] =
     ["corrupt", "truncat", "discard", "flush", "lost", "missing", "invalid", "mismatch", "panic", "assert"];
 
-/// The same for a change of roles, and for other trouble.
+/// The beginnings of words that report a change of roles.
 const ROLES: [&str; 5] = ["elect", "leader", "promot", "demot", "switch"];
+
+/// The beginnings of words that report other trouble.
 const TROUBLE: [&str; 9] = ["err", "fatal", "warn", "wrn", "cannot", "unable", "fail", "recover", "reset"];
 
-/// The first line of a pattern that a peer has printed.
+/// A line that a peer has printed.
 pub(super) struct Line {
     pub time: u64,
     pub peer: u32,
@@ -30,10 +33,12 @@ pub(super) struct Line {
     position: usize,
 }
 
-/// The distinct lines of a run, by peer and pattern.
+/// What the peers of a run have printed.
 #[derive(Default)]
 pub(super) struct Output {
+    /// The first line of each peer and [`pattern`].
     lines: BTreeMap<(u32, u64), Line>,
+    /// The last lines of each peer.
     last: BTreeMap<u32, Vec<Line>>,
     /// Whether the run was cut short, so that it may have other lines too.
     pub is_partial: bool,
@@ -42,28 +47,43 @@ pub(super) struct Output {
 /// Hashes a text without its words that have digits, such as times, addresses and ids.
 pub(super) fn pattern(text: &str) -> u64 {
     let words = text.split_inclusive(|letter: char| !letter.is_alphanumeric());
-    hash(&Vec::from_iter(words.filter(|word| !word.contains(|letter: char| letter.is_ascii_digit()))))
+    let without_digits: Vec<&str> =
+        words.filter(|word| !word.contains(|letter: char| letter.is_ascii_digit())).collect();
+    hash(&without_digits)
 }
 
 /// Rates how much a line's words suggest a cause, from 0 to 2.
 pub(super) fn weight(text: &str) -> usize {
     let text = text.to_lowercase();
-    let words = || text.split(|letter: char| !letter.is_alphabetic());
-    let has = |stems: &[&str]| words().any(|word| stems.iter().any(|stem| word.starts_with(stem)));
-    if has(&DAMAGE) || has(&ROLES) { 2 } else { has(&TROUBLE).into() }
+    if has_stem(&text, &DAMAGE) || has_stem(&text, &ROLES) {
+        2
+    } else if has_stem(&text, &TROUBLE) {
+        1
+    } else {
+        0
+    }
+}
+
+/// Whether a word of a text begins with one of these stems.
+fn has_stem(text: &str, stems: &[&str]) -> bool {
+    let mut words = text.split(|letter: char| !letter.is_alphabetic());
+    words.any(|word| stems.iter().any(|stem| word.starts_with(stem)))
 }
 
 impl Output {
     pub fn add(&mut self, time: u64, peer: u32, author: Author, text: &str) {
         let position = self.lines.len();
-        let line = || Line { time, peer, author, text: text.into(), position };
-        if position < LINES_MAX {
-            self.lines.entry((peer, pattern(text))).or_insert_with(line);
+        if position < LINES_MAX
+            && let Entry::Vacant(entry) = self.lines.entry((peer, pattern(text)))
+        {
+            entry.insert(Line { time, peer, author, text: text.into(), position });
         }
         if author == Author::Peer {
             let last = self.last.entry(peer).or_default();
-            last.push(line());
-            last.drain(..last.len().saturating_sub(LAST_MAX));
+            last.push(Line { time, peer, author, text: text.into(), position });
+            if last.len() > LAST_MAX {
+                last.remove(0);
+            }
         }
     }
 
@@ -79,23 +99,38 @@ impl Output {
 
     /// Returns the lines in the order in which they were printed.
     pub fn lines(&self) -> Vec<&Line> {
-        let mut lines = Vec::from_iter(self.lines.values());
+        let mut lines: Vec<&Line> = self.lines.values().collect();
         lines.sort_by_key(|line| line.position);
         lines
     }
 }
 
-/// Picks up to `count` lines, and keeps their order. Each line that is picked lowers the rank of its peer's others, so
-/// that a verbose peer does not crowd out the rest. `bonus` is added to a line's rank.
+/// A line that may still be picked.
+struct Candidate<'a> {
+    line: &'a Line,
+    score: usize,
+    pattern: u64,
+}
+
+/// Picks up to `count` lines of different patterns, and keeps their order. `bonus` is added to a line's score.
+///
+/// Each line that is picked raises the scores of the other peers' lines, so that a verbose peer does not crowd them
+/// out.
 pub(super) fn most_telling<'a>(lines: &[&'a Line], bonus: impl Fn(&Line) -> usize, count: usize) -> Vec<&'a Line> {
-    let rank = |line: &Line| 3 * weight(&line.text) + bonus(line);
-    let mut left = Vec::from_iter(lines.iter().map(|&line| (line, rank(line), pattern(&line.text))));
+    let mut candidates = Vec::new();
+    for &line in lines {
+        let score = 3 * weight(&line.text) + bonus(line);
+        candidates.push(Candidate { line, score, pattern: pattern(&line.text) });
+    }
     let mut picked: Vec<&Line> = Vec::new();
     while picked.len() < count {
-        let of_others = |line: &Line| picked.iter().filter(|other| other.peer != line.peer).count();
-        let best = left.iter().min_by_key(|(line, rank, _)| Reverse(rank + of_others(line)));
-        let Some(&(line, _, pattern)) = best else { break };
-        left.retain(|other| other.2 != pattern);
+        // Of equal candidates, `min_by_key` takes the first.
+        let best = candidates.iter().min_by_key(|candidate| {
+            let picked_of_others = picked.iter().filter(|other| other.peer != candidate.line.peer).count();
+            Reverse(candidate.score + picked_of_others)
+        });
+        let Some(&Candidate { line, pattern, .. }) = best else { break };
+        candidates.retain(|candidate| candidate.pattern != pattern);
         picked.push(line);
     }
     picked.sort_by_key(|line| line.position);

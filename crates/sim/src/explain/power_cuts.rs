@@ -13,30 +13,39 @@ const NEEDS_FRESH_START: &str = "This failure needs a power cut within about 30 
     faults (--first-start durable for a Compose file, Cluster::first_start in Rust).";
 
 impl Explainer<'_> {
-    /// Repeats a run that has power cuts under a milder assumption.
+    /// Repeats a run that has power cuts under a milder assumption, and returns a remark on the result.
     pub(super) fn remark_on_power_cuts(&self) -> Option<String> {
         let plan = &self.concrete.plan;
-        let has_cuts =
-            plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Crash { .. })) || plan.churn.is_some();
-        let situation = plan.situation(self.concrete.seed);
-        match situation.file_system.filter(|_| has_cuts)? {
-            FileSystemModel::Strict => {
-                let milder = Fault::FileSystem(FileSystemModel::Default);
-                let verdict = match self.passes_with(milder, &with_grace(self.is_cancelled))? {
-                    true => "passes, so this run fails only on a file system that promises no more than POSIX",
-                    false => "fails too",
-                };
-                Some(format!(
-                    "This run has the strict model of power cuts. Under the default (ext4, xfs, btrfs) it {verdict}."
-                ))
-            }
-            _ if situation.has_durable_start || !situation.has(Behaviour::WriteBack) => None,
-            _ => {
-                let is_cancelled = with_grace_to_repeat(self.subject, self.is_cancelled);
-                let passes = self.passes_with(Fault::FirstStart(FirstStart::Durable), &is_cancelled)?;
-                passes.then(|| NEEDS_FRESH_START.into())
-            }
+        let has_crashes = plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Crash { .. }));
+        if !has_crashes && plan.churn.is_none() {
+            return None;
         }
+        let situation = plan.situation(self.concrete.seed);
+        if matches!(situation.file_system?, FileSystemModel::Strict) {
+            return self.remark_on_strict_model();
+        }
+        if situation.has_durable_start || !situation.has(Behaviour::WriteBack) {
+            return None;
+        }
+        self.remark_on_first_start()
+    }
+
+    /// Says whether the run also fails under the default model of the file system.
+    fn remark_on_strict_model(&self) -> Option<String> {
+        let default_model = Fault::FileSystem(FileSystemModel::Default);
+        let verdict = if self.passes_with(default_model, &with_grace(self.is_cancelled))? {
+            "passes, so this run fails only on a file system that promises no more than POSIX"
+        } else {
+            "fails too"
+        };
+        Some(format!("This run has the strict model of power cuts. Under the default (ext4, xfs, btrfs) it {verdict}."))
+    }
+
+    /// Returns a remark if the run passes once the files of a host's first start are durable.
+    fn remark_on_first_start(&self) -> Option<String> {
+        let is_cancelled = with_grace_to_repeat(self.subject, self.is_cancelled);
+        let passes = self.passes_with(Fault::FirstStart(FirstStart::Durable), &is_cancelled)?;
+        if passes { Some(NEEDS_FRESH_START.into()) } else { None }
     }
 
     /// Whether the run passes with this setting in place of its own. Returns `None` if that stays unknown.

@@ -9,11 +9,14 @@ use rumormill_core::facts::{FileChange, Symptom};
 use rumormill_core::property::label;
 use serde_json::{Map, Value};
 
-use super::narrate::shorten_to;
+use super::details::VIEW_PREFIX;
+use super::narrate::{MARK, shorten_to};
 use crate::Report;
 
-/// How much of a message is quoted in a step, and how many changes and effects follow it.
+/// The maximum number of characters of a message that a step quotes.
 const INPUT_MAX: usize = 90;
+
+/// The maximum number of changes that follow a step's input. The same limit applies to its effects.
 const RESULTS_MAX: usize = 4;
 
 /// The start of the key by which the Python SDK names a value's class.
@@ -22,76 +25,104 @@ const PYTHON_TAG: &str = "py:";
 /// What a machine does if its program gets no input.
 pub(super) const WAKES_UP: &str = "wakes up";
 
-/// A log line has its time among so many first words.
+/// The time of a log line is among this many first words.
 const STAMP_WORDS_MAX: usize = 5;
-const MONTHS: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec";
+
+const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
 /// Returns the sentence that announces a failure. `system` is the name of what has served the clients.
 pub(super) fn headline(report: &Report, names: &Names, system: &str) -> String {
     let text = without_output(report.failure_text());
-    let own_words = names.in_violation(text.trim().lines().next().unwrap_or_default());
-    let own_words = own_words.trim_end_matches([':', '.']);
+    let first_line = names.in_violation(text.trim().lines().next().unwrap_or_default());
+    let first_line = first_line.trim_end_matches([':', '.']);
     let Some(violation) = report.violations.first() else {
         return match report.outcome {
             Outcome::TimeLimit => "the run did not finish within its time limit".into(),
-            _ => own_words.into(),
+            _ => first_line.into(),
         };
     };
-    let who = (violation.peer > 0).then(|| names.of(violation.peer));
-    let exception = exception_in(&text).filter(|_| violation.property == "no_panic");
-    match report.symptom() {
-        _ if let Some((who, exception)) = who.as_ref().zip(exception) => format!("{who} raised {exception}"),
-        Symptom::Anomaly { kind, .. } if let Some(words) = plain_words(kind) => format!("{system} {words}"),
-        Symptom::Unrecovered { service, .. } => format!("{service} never recovered from the faults"),
-        _ if violation.property == RECOVERS => format!("{system} stopped answering, and never recovered"),
-        _ if own_words.is_empty() => format!("{} does not hold", label(&violation.property)),
-        _ => match who
-            .filter(|who| !own_words.contains(who) && !own_words.contains(&format!("peer {}", violation.peer)))
-        {
-            Some(who) => format!("at {who}, {own_words}"),
-            None => own_words.into(),
-        },
+    let peer = violation.peer;
+
+    if peer > 0
+        && violation.property == "no_panic"
+        && let Some(exception) = exception_in(&text)
+    {
+        return format!("{} raised {exception}", names.of(peer));
     }
+    if let Symptom::Anomaly { kind, .. } = report.symptom()
+        && let Some(words) = plain_words(kind)
+    {
+        return format!("{system} {words}");
+    }
+    if let Symptom::Unrecovered { service, .. } = report.symptom() {
+        return format!("{service} never recovered from the faults");
+    }
+    if violation.property == RECOVERS {
+        return format!("{system} stopped answering, and never recovered");
+    }
+    if first_line.is_empty() {
+        return format!("{} does not hold", label(&violation.property));
+    }
+    if peer == 0 || first_line.contains(&names.of(peer)) || first_line.contains(&format!("peer {peer}")) {
+        return first_line.into();
+    }
+    format!("at {}, {first_line}", names.of(peer))
 }
 
 /// Returns the line of Python's last traceback that follows its frames.
 fn exception_in(text: &str) -> Option<&str> {
-    let indent = |line: &str| line.len() - line.trim_start().len();
-    let start = text.lines().enumerate().filter(|(_, line)| line.trim_start().starts_with("Traceback")).last()?;
-    text.lines().skip(start.0 + 1).find(|line| indent(line) <= indent(start.1)).map(str::trim)
+    let lines: Vec<&str> = text.lines().collect();
+    let start = lines.iter().rposition(|line| line.trim_start().starts_with("Traceback"))?;
+    let exception = lines[start + 1..].iter().find(|line| indentation(line) <= indentation(lines[start]))?;
+    Some(exception.trim())
 }
 
-fn value(json: &Value) -> String {
+fn indentation(line: &str) -> usize {
+    line.len() - line.trim_start().len()
+}
+
+/// Formats a JSON value without needless quotes, and a Python object with the name of its class.
+fn plain_value(json: &Value) -> String {
     match json {
         Value::String(text) if !text.is_empty() && !text.contains(char::is_whitespace) => text.clone(),
-        Value::Array(items) => format!("[{}]", Vec::from_iter(items.iter().map(value)).join(", ")),
-        Value::Object(fields) if let Some((class, content)) = python_object(fields) => match value(content) {
-            fields if content.is_object() => format!("{class} {fields}").trim_end_matches(" {}").into(),
-            content => format!("{class}({content})"),
-        },
-        Value::Object(fields) => {
-            let fields = fields.iter().map(|(name, field)| format!("{name}: {}", value(field)));
-            format!("{{{}}}", Vec::from_iter(fields).join(", "))
+        Value::Array(items) => {
+            let items: Vec<String> = items.iter().map(plain_value).collect();
+            format!("[{}]", items.join(", "))
         }
+        Value::Object(fields) => plain_object(fields),
         other => other.to_string(),
     }
 }
 
-/// Returns the class and the content of a value that the Python SDK has encoded.
-fn python_object(fields: &Map<String, Value>) -> Option<(&str, &Value)> {
-    let (key, content) = fields.iter().next().filter(|_| fields.len() == 1)?;
-    Some((key.strip_prefix(PYTHON_TAG)?, content))
+fn plain_object(fields: &Map<String, Value>) -> String {
+    // The Python SDK encodes an object as one field, whose key names its class.
+    if let Some((key, content)) = only_field(fields)
+        && let Some(class) = key.strip_prefix(PYTHON_TAG)
+    {
+        let text = plain_value(content);
+        if content.is_object() {
+            return format!("{class} {text}").trim_end_matches(" {}").into();
+        }
+        return format!("{class}({text})");
+    }
+    let fields: Vec<String> = fields.iter().map(|(name, field)| format!("{name}: {}", plain_value(field))).collect();
+    format!("{{{}}}", fields.join(", "))
 }
 
-/// Returns `sends Ping {n: 1}` for `sends {"py:Ping":{"n":1}}`.
+/// Returns the field of an object that has exactly one.
+fn only_field(fields: &Map<String, Value>) -> Option<(&String, &Value)> {
+    if fields.len() == 1 { fields.iter().next() } else { None }
+}
+
+/// Decodes the Python objects in a text: `sends {"py:Ping":{"n":1}}` becomes `sends Ping {n: 1}`.
 fn decoded(mut text: &str) -> String {
-    let opening = format!("{{\"{PYTHON_TAG}");
+    let object_start = format!("{{\"{PYTHON_TAG}");
     let mut plain = String::new();
-    while let Some(start) = text.find(&opening) {
+    while let Some(start) = text.find(&object_start) {
         let mut values = serde_json::Deserializer::from_str(&text[start..]).into_iter::<Value>();
         let Some(Ok(json)) = values.next() else { break };
         plain += &text[..start];
-        plain += &value(&json);
+        plain += &plain_value(&json);
         text = &text[start + values.byte_offset()..];
     }
     unescaped(&(plain + text))
@@ -100,57 +131,91 @@ fn decoded(mut text: &str) -> String {
 /// Returns `"clé"` for `"cl\u00e9"`, as Python writes it in JSON. What cannot be seen, or could pass for JSON's own
 /// punctuation, keeps its escape.
 pub(super) fn unescaped(mut text: &str) -> String {
-    let unit = r"\u00e9".len();
     let mut plain = String::new();
     while let Some(start) = text.find('\\') {
         plain += &text[..start];
         text = &text[start..];
-        // Beyond U+FFFF, a character is a pair of surrogates (RFC 8259, section 7).
-        let letter = [unit, 2 * unit].into_iter().find_map(|length| {
-            let letter: char = serde_json::from_str(&format!("\"{}\"", text.get(..length)?)).ok()?;
-            (!letter.is_ascii() && letter.escape_debug().len() == 1).then_some((letter, length))
-        });
-        let (shown, length) = match letter {
-            Some((letter, length)) => (letter.to_string(), length),
-            None if text.starts_with(r"\\") => (r"\\".into(), 2),
-            None => (r"\".into(), 1),
-        };
-        plain += &shown;
-        text = &text[length..];
+        if let Some((letter, rest)) = split_escaped_letter(text) {
+            plain.push(letter);
+            text = rest;
+        } else {
+            // The second backslash of a pair begins no escape.
+            let (kept, rest) = text.split_at(if text.starts_with(r"\\") { 2 } else { 1 });
+            plain += kept;
+            text = rest;
+        }
     }
     plain + text
 }
 
-/// Returns `add 61` for `{"f":"add","value":61}` and for `{"add":61}`.
+/// If a text begins with the JSON escape of a visible letter beyond ASCII, returns that letter and the rest.
+fn split_escaped_letter(text: &str) -> Option<(char, &str)> {
+    const ESCAPE_LENGTH: usize = r"\u00e9".len();
+    // Beyond U+FFFF, a character is a pair of surrogates (RFC 8259, section 7).
+    for length in [ESCAPE_LENGTH, 2 * ESCAPE_LENGTH] {
+        if let Some((escape, rest)) = text.split_at_checked(length)
+            && let Ok(letter) = serde_json::from_str::<char>(&format!("\"{escape}\""))
+            && !letter.is_ascii()
+            && letter.escape_debug().len() == 1
+        {
+            return Some((letter, rest));
+        }
+    }
+    None
+}
+
+/// Formats a call: both `{"f":"add","value":61}` and `{"add":61}` become `add 61`.
 pub(super) fn operation(text: &str) -> String {
     let mut fields = match serde_json::from_str(text) {
         Ok(Value::Object(fields)) => fields,
         Ok(Value::String(name)) => return name,
         _ => return text.into(),
     };
-    let (name, argument) = match fields.remove("f") {
-        Some(name) => (value(&name), fields.remove("value")),
-        None if let [(name, argument)] = Vec::from_iter(&fields)[..] => return format!("{name} {}", value(argument)),
-        None => return value(&fields.into()),
+    let Some(name) = fields.remove("f") else {
+        return match only_field(&fields) {
+            Some((name, argument)) => format!("{name} {}", plain_value(argument)),
+            None => plain_object(&fields),
+        };
     };
-    let argument = argument.filter(|it| !it.is_null()).map(|it| value(&it));
-    let others = fields.iter().map(|(name, field)| format!("{name}={}", value(field)));
-    Vec::from_iter([name].into_iter().chain(argument).chain(others)).join(" ")
+    let mut words = vec![plain_value(&name)];
+    if let Some(argument) = fields.remove("value")
+        && !argument.is_null()
+    {
+        words.push(plain_value(&argument));
+    }
+    for (name, field) in &fields {
+        words.push(format!("{name}={}", plain_value(field)));
+    }
+    words.join(" ")
 }
 
-/// Returns `ok` for a reply that only repeats its call, and otherwise its value or its error.
+/// Formats the reply to a call: `ok` if it only repeats the call, and otherwise its value or its error.
 pub(super) fn reply(call: &str, text: &str) -> String {
     let Ok(json) = serde_json::from_str::<Value>(text) else { return text.into() };
-    let error = ["error", "Err"].iter().find_map(|name| json.get(name)).map(|error| format!(" ({})", value(error)));
-    let is_write = !crate::calls::is_read(call);
-    let argument = serde_json::from_str::<Value>(call).unwrap_or_default().get("value").cloned();
-    let result = if json["type"] == "ok" { &json["value"] } else { json.get("Ok").unwrap_or(&json) };
     match success_of(text) {
-        None => format!("outcome unknown{}", error.unwrap_or_default()),
-        Some(false) => format!("failed{}", error.unwrap_or_default()),
-        Some(true) if is_write && (result.is_null() || Some(result) == argument.as_ref()) => "ok".into(),
-        Some(true) if is_write => format!("returns {}", value(result)),
-        Some(true) => value(result),
+        Some(true) => successful_reply(call, &json),
+        Some(false) => with_error("failed", &json),
+        None => with_error("outcome unknown", &json),
+    }
+}
+
+fn successful_reply(call: &str, reply: &Value) -> String {
+    let result = if reply["type"] == "ok" { &reply["value"] } else { reply.get("Ok").unwrap_or(reply) };
+    if crate::calls::is_read(call) {
+        return plain_value(result);
+    }
+    let call: Value = serde_json::from_str(call).unwrap_or_default();
+    if result.is_null() || call.get("value") == Some(result) {
+        return "ok".into();
+    }
+    format!("returns {}", plain_value(result))
+}
+
+/// Appends the error of a reply to its outcome, if it has one.
+fn with_error(outcome: &str, reply: &Value) -> String {
+    match reply.get("error").or(reply.get("Err")) {
+        Some(error) => format!("{outcome} ({})", plain_value(error)),
+        None => outcome.into(),
     }
 }
 
@@ -159,100 +224,148 @@ pub(super) fn file_change(change: &FileChange) -> String {
     let text = match change {
         FileChange::Write { path, bytes, .. } => format!("writes {bytes} bytes to {path}"),
         FileChange::Punch { path, .. } => format!("punches a hole in {path}"),
+        // The first word is a verb, which gets the ending of the third person.
         other => other.to_string().replacen(' ', "s ", 1),
     };
-    // A program starts in this folder.
+    with_relative_paths(&text)
+}
+
+/// Makes the paths in a text relative to the folder in which a program starts.
+pub(super) fn with_relative_paths(text: &str) -> String {
     text.replace(" /host/", " ")
 }
 
-/// The end of a quoted line says nothing.
+/// Removes the escaped line break at the end of each quotation.
 pub(super) fn without_line_ends(text: &str) -> String {
     text.replace("\\r\\n`", "`").replace("\\n`", "`")
 }
 
-/// Leaves out the time at the start of a log line, with its date and process id.
+/// Leaves out the stamp at the start of a log line: its time, with any date and process id.
 pub(super) fn log_line(line: &str) -> String {
-    let words = Vec::from_iter(line.splitn(STAMP_WORDS_MAX + 1, ' '));
-    let is_time = |word: &&str| word.matches(':').count() >= 2 && word.matches(char::is_alphabetic).count() <= 2;
-    let Some(time) = words[..words.len() - 1].iter().position(is_time) else { return line.into() };
-    let is_of_stamp =
-        |word: &str| word.contains(|it: char| it.is_ascii_digit()) || MONTHS.split(' ').any(|it| it == word);
-    if words[..time].iter().skip(1).any(|word| !is_of_stamp(word)) {
+    // The last item is the rest of the line.
+    let words: Vec<&str> = line.splitn(STAMP_WORDS_MAX + 1, ' ').collect();
+    let Some(time) = words[..words.len() - 1].iter().position(|word| is_time(word)) else { return line.into() };
+    // Only the first word may be something else, such as a level. Otherwise the time is part of the message.
+    if words[..time].iter().skip(1).any(|word| !is_part_of_stamp(word)) {
         return line.into();
     }
-    let levels = words[..time].iter().filter(|word| !is_of_stamp(word));
-    Vec::from_iter(levels.chain(&words[time + 1..]).copied()).join(" ")
+    let mut kept: Vec<&str> = words[..time].iter().copied().filter(|word| !is_part_of_stamp(word)).collect();
+    kept.extend(&words[time + 1..]);
+    kept.join(" ")
+}
+
+/// Whether a word is like `00:00:06.676` or `2025-01-01T00:00:01Z`.
+fn is_time(word: &str) -> bool {
+    word.matches(':').count() >= 2 && word.matches(char::is_alphabetic).count() <= 2
+}
+
+fn is_part_of_stamp(word: &str) -> bool {
+    word.contains(|letter: char| letter.is_ascii_digit()) || MONTHS.contains(&word)
+}
+
+/// Whether a change is that of a published view, and not of a field of the state.
+pub(super) fn is_of_view(change: &Change) -> bool {
+    change.path.starts_with(VIEW_PREFIX)
 }
 
 /// Whether a change takes items from a collection, as the truncation of a log does.
-pub(super) fn is_removal(Change { before, after, .. }: &Change) -> bool {
-    let items =
-        |text: &str| text.split(']').next().unwrap_or(text).split([' ', '[']).filter(|it| !it.is_empty()).count();
-    match (before, after) {
-        (Some(before), Some(after)) => before.starts_with('[') && items(after) < items(before) && items(after) > 0,
-        (before, _) => before.is_some(),
-    }
+pub(super) fn is_removal(change: &Change) -> bool {
+    let Some(before) = &change.before else { return false };
+    let Some(after) = &change.after else { return true };
+    before.starts_with('[') && (1..count_items(before)).contains(&count_items(after))
 }
 
-/// Returns a step without its peer's name: its input, its notes, and its most visible changes.
+/// Counts the items of a list such as `[1 1 2], 2 committed`.
+fn count_items(text: &str) -> usize {
+    let list = text.split(']').next().unwrap_or(text);
+    list.split([' ', '[']).filter(|item| !item.is_empty()).count()
+}
+
+/// Describes a step without its peer's name: its input, its most visible changes, and its notes and other effects.
 pub(super) fn step(step: &Step, names: &Names) -> String {
-    let name = names.of(step.peer);
-    let mut text = match &step.sent {
-        Some((from, sent, _)) => {
-            let again = if step.summary.contains(" a duplicate ") { "a duplicate of " } else { "" };
-            let message = shorten_to(&decoded(innermost(&step.input)), INPUT_MAX);
-            format!("gets {again}{message} (from {}, sent at {:.3} s)", names.of(*from), sent.as_secs_f64())
-        }
-        None => {
-            let headline = shorten_to(&decoded(&step.headline()), INPUT_MAX + name.len());
-            let rest = headline.strip_prefix(&name).unwrap_or(&headline);
-            rest.trim_start_matches("'s").trim_start().replacen("is asked: ", "is asked to ", 1)
-        }
-    };
     // What a protocol publishes is meant for people, and its fields and its disk say the same again.
-    let has_views = step.changes.iter().any(|change| change.path.starts_with("view."));
-    let mut changes = Vec::from_iter(step.changes.iter().filter(|it| !has_views || it.path.starts_with("view.")));
+    let has_views = step.changes.iter().any(is_of_view);
+
+    let mut changes: Vec<&Change> = step.changes.iter().filter(|change| !has_views || is_of_view(change)).collect();
     changes.sort_by_key(|change| !is_removal(change));
-    let changes = changes.iter().map(|change| change.to_string().trim_start_matches("view.").to_string());
-    let is_told = |effect: &&String| match effect.split(' ').next() {
-        Some("writes" | "deletes" | "becomes") => !has_views,
-        // A message that matters is told when it arrives.
-        Some("sends") => step.changes.is_empty() || effect.contains("(lost"),
-        _ => true,
-    };
-    let effects = step.effects.iter().filter(is_told);
-    let effects = effects.map(|effect| effect.trim_start_matches("! ").trim_start_matches("note: ").to_string());
-    let mut effects = Vec::from_iter(effects);
+
+    let mut effects = Vec::new();
+    for effect in &step.effects {
+        let is_told = match effect.split(' ').next() {
+            Some("writes" | "deletes" | "becomes") => !has_views,
+            // A message that matters is told when it arrives.
+            Some("sends") => step.changes.is_empty() || effect.contains("(lost"),
+            _ => true,
+        };
+        if is_told {
+            effects.push(effect.trim_start_matches(MARK).trim_start_matches("note: "));
+        }
+    }
     effects.dedup();
-    for result in changes.take(RESULTS_MAX).chain(effects.into_iter().take(RESULTS_MAX)) {
-        text += &format!("; {}", decoded(&result));
+
+    let mut text = input_of(step, names);
+    for change in changes.into_iter().take(RESULTS_MAX) {
+        text += &format!("; {}", decoded(change.to_string().trim_start_matches(VIEW_PREFIX)));
+    }
+    for effect in effects.into_iter().take(RESULTS_MAX) {
+        text += &format!("; {}", decoded(effect));
     }
     text
 }
 
-/// Like [`step`], without the workings of TCP. `is_kernels` says that the program knows nothing of the input, such as a
-/// timer or an acknowledgement. What it prints has events of its own, unless the step `has_output`.
-pub(super) fn step_of_machine(mut told: Step, is_kernels: bool, has_output: bool, names: &Names) -> String {
-    told.effects.retain(|effect| has_output || !effect.trim_start_matches("! ").starts_with("note: "));
-    if is_kernels {
-        (told.sent, told.input, told.summary) = (None, String::new(), WAKES_UP.into());
+/// Describes what a step handles, without its peer's name.
+fn input_of(step: &Step, names: &Names) -> String {
+    if let Some((from, sent, _)) = &step.sent {
+        let again = if step.summary.contains(" a duplicate ") { "a duplicate of " } else { "" };
+        let message = shorten_to(&decoded(without_envelopes(&step.input)), INPUT_MAX);
+        return format!("gets {again}{message} (from {}, sent at {:.3} s)", names.of(*from), sent.as_secs_f64());
     }
-    let mut text = step(&told, names).replace("sends TCP data", "sends data");
-    while let Some((start, length)) = text.find(" (TCP ").and_then(|at| Some((at, text[at..].find(')')?))) {
+    let name = names.of(step.peer);
+    let headline = shorten_to(&decoded(&step.headline()), INPUT_MAX + name.len());
+    let rest = headline.strip_prefix(&name).unwrap_or(&headline);
+    rest.trim_start_matches("'s").trim_start().replacen("is asked: ", "is asked to ", 1)
+}
+
+/// Like [`step`], without the workings of TCP.
+pub(super) fn step_of_machine(told: &Step, names: &Names) -> String {
+    let mut text = step(told, names).replace("sends TCP data", "sends data");
+    while let Some(start) = text.find(" (TCP ")
+        && let Some(length) = text[start..].find(')')
+    {
         text.replace_range(start..=start + length, "");
     }
     text
 }
 
-/// Leaves out the envelopes of a message: `Vote { term: 2 }` of `Raft(Message { id: 1, body: Vote { term: 2 } })`.
-fn innermost(message: &str) -> &str {
-    let in_variant = message
-        .split_once('(')
-        .filter(|(name, rest)| name.chars().all(char::is_alphabetic) && rest.starts_with(char::is_uppercase));
-    let message =
-        in_variant.and_then(|(_, rest)| rest.strip_suffix(')')).filter(|rest| rest.ends_with('}')).unwrap_or(message);
-    let body = message.split_once(", body: ").and_then(|(_, body)| body.strip_suffix(" }"));
-    body.filter(|body| body.starts_with(char::is_uppercase)).unwrap_or(message)
+/// Replaces an input that only a machine's kernel knows of, such as a timer or an acknowledgement, with [`WAKES_UP`].
+pub(super) fn hide_input(step: &mut Step) {
+    step.sent = None;
+    step.input.clear();
+    step.summary = WAKES_UP.into();
+}
+
+/// Removes the lines that a step has printed.
+pub(super) fn hide_output(step: &mut Step) {
+    step.effects.retain(|effect| !effect.trim_start_matches(MARK).starts_with("note: "));
+}
+
+/// Returns the innermost message: `Vote { term: 2 }` of `Raft(Message { id: 1, body: Vote { term: 2 } })`.
+fn without_envelopes(mut message: &str) -> &str {
+    if let Some((variant, rest)) = message.split_once('(')
+        && variant.chars().all(char::is_alphabetic)
+        && let Some(content) = rest.strip_suffix(')')
+        && content.starts_with(char::is_uppercase)
+        && content.ends_with('}')
+    {
+        message = content;
+    }
+    if let Some((_, rest)) = message.split_once(", body: ")
+        && let Some(body) = rest.strip_suffix(" }")
+        && body.starts_with(char::is_uppercase)
+    {
+        message = body;
+    }
+    message
 }
 
 #[test]
