@@ -20,7 +20,9 @@ impl Steering for Director {
     fn release(&mut self, time: u64) {
         let Some(readiness) = self.readiness.take() else { return };
         let delay = readiness.delay(time);
-        self.failure = readiness.overrun(delay).map(Complaint::invalid);
+        if self.failure.is_none() {
+            self.failure = readiness.overrun(delay).map(Complaint::invalid);
+        }
         if let Some(until) = &mut self.shared_until {
             *until = readiness.shared_until(*until, delay);
         }
