@@ -321,7 +321,7 @@ fn invalid_arguments_exit_with_maelstroms_code_254() {
         ("--bin sh --concurrency 0", "--concurrency"),
         ("--bin sh --node-count 100000", "--node-count"),
         ("--bin sh --nodes n1,../n2", "--nodes"),
-        ("--bin sh --nodes-file missing", "cannot read missing"),
+        ("--bin sh --nodes-file missing", "the file cannot be read"),
         ("--bin sh --nodes-file plain", "name 1 to 200 nodes"),
     ] {
         run(folder.path(), ["maelstrom", "test"].into_iter().chain(flags.split(' ')))

@@ -47,7 +47,7 @@ fn add_file(item: &Node, declared: &Variables, variables: &mut Variables, contex
         };
     }
     // The usual way to turn an env file off is `${FILE:-/dev/null}`.
-    let text = if written == "/dev/null" { String::new() } else { files::read_with_line_ends(&path)? };
+    let text = if written == "/dev/null" { String::new() } else { files::read(&path)? };
     let outer = |name: &str| context.shell.value(&item.source.defaults, name).or_else(|| declared.get(name).cloned());
     let before = variables.clone();
     let parsed = match item.get("format") {

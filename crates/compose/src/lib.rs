@@ -13,7 +13,6 @@ mod environment;
 mod error;
 mod files;
 mod host;
-mod indentation;
 mod interpolation;
 mod keys;
 mod lifecycle;

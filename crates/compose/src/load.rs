@@ -13,7 +13,7 @@ use crate::paths::Paths;
 use crate::secrets::{Literals, is_passed_on};
 use crate::variables::{DOT_ENV, Defaults, Shell};
 use crate::yaml::{self, Budget};
-use crate::{files, indentation, keys, options};
+use crate::{files, keys, options};
 
 /// A longer chain of `include` or of `extends` is refused.
 const CHAIN_MAX: usize = 32;
@@ -204,7 +204,7 @@ impl<'a> Loader<'a> {
 
 fn parse_file(source: Source, budget: &mut Budget) -> Result<Vec<Node>> {
     let path = source.path.clone();
-    let text = indentation::repair(files::read(&path)?);
+    let text = files::read(&path)?;
     yaml::parse(&text, Rc::new(source), budget).map_err(|error| error.in_file(&path))
 }
 

@@ -62,7 +62,7 @@ impl<'a> Shell<'a> {
         let known = |name: &str| self.find(outer.unwrap_or(&none), name).map(|(value, _)| value);
         let mut values = Variables::new();
         for path in env_files {
-            let (text, name) = (files::read_with_line_ends(path)?, paths.short_name(path));
+            let (text, name) = (files::read(path)?, paths.short_name(path));
             env_file::parse(&text, &name, &known, &mut values, notes).map_err(|error| error.in_file(path))?;
         }
         let files = Vec::from_iter(env_files.iter().map(|path| paths.relative(path))).join(BETWEEN_FILES);

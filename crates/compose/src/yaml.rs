@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use saphyr_parser::{Event, Parser, ScalarStyle, StrInput};
+use granit_parser::{Event, Parser, ScalarStyle, StrInput};
 
 use crate::error::{Error, Result};
 use crate::node::{Node, Source, Tag, Value};
@@ -42,8 +42,8 @@ impl<'a> Builder<'a> {
                 Error::new(error.marker().line() as u32, format!("invalid YAML: {}", error.info()), advice)
             })?;
             match event {
-                Event::Nothing | Event::StreamStart | Event::DocumentStart(_) | Event::DocumentEnd => {}
-                Event::SequenceEnd | Event::MappingEnd | Event::StreamEnd => break,
+                Event::StreamStart { .. } | Event::DocumentStart { .. } | Event::DocumentEnd { .. } => {}
+                Event::SequenceEnd { .. } | Event::MappingEnd { .. } | Event::StreamEnd { .. } => break,
                 event => return Ok(Some((event, span.start.line() as u32))),
             }
         }
@@ -55,20 +55,21 @@ impl<'a> Builder<'a> {
         self.budget.charge(key.len(), depth, line)?;
         let mut is_literal = false;
         let (value, anchor, tag) = match event {
-            Event::Scalar(text, style, anchor, tag) => {
-                let is_text = style != ScalarStyle::Plain || tag.as_ref().is_some_and(|tag| tag.suffix == "str");
+            Event::Scalar { value: text, style, anchor_id, tag, .. } => {
+                let is_plain = matches!(style, ScalarStyle::Plain { .. });
+                let is_text = !is_plain || tag.as_ref().is_some_and(|tag| tag.suffix() == "str");
                 is_literal = !is_text && scalar::is_literal(&text);
                 let value = if is_text { Value::Text(text.into_owned()) } else { scalar::resolve(&text) };
-                (value, anchor, tag)
+                (value, anchor_id, tag)
             }
-            Event::SequenceStart(anchor, tag) => (self.list(key, depth + 1)?, anchor, tag),
-            Event::MappingStart(anchor, tag) => (self.map(depth + 1)?, anchor, tag),
-            Event::Alias(anchor) => {
-                return Ok(Some(Node { key: key.into(), line, ..self.alias(anchor, depth, line)? }));
+            Event::SequenceStart { anchor_id, tag, .. } => (self.list(key, depth + 1)?, anchor_id, tag),
+            Event::MappingStart { anchor_id, tag, .. } => (self.map(depth + 1)?, anchor_id, tag),
+            Event::Alias { anchor_id, .. } => {
+                return Ok(Some(Node { key: key.into(), line, ..self.alias(anchor_id, depth, line)? }));
             }
             _ => return Ok(None),
         };
-        let (tag, value) = match tag.as_ref().map(|tag| tag.suffix.as_str()) {
+        let (tag, value) = match tag.as_ref().map(|tag| tag.suffix()) {
             Some("reset") => (Tag::Reset, Value::Null),
             Some("override") => (Tag::Override, value),
             _ => (Tag::None, value),
@@ -127,14 +128,14 @@ impl<'a> Builder<'a> {
 
     fn key(&mut self, event: Event<'_>, line: u32) -> Result<String> {
         match event {
-            Event::Scalar(text, _, 0, _) => Ok(text.into_owned()),
-            Event::Scalar(text, _, anchor, _) => {
+            Event::Scalar { value: text, anchor_id: 0, .. } => Ok(text.into_owned()),
+            Event::Scalar { value: text, anchor_id: anchor, .. } => {
                 let (key, source) = (text.to_string(), Rc::clone(&self.source));
                 let value = Value::Text(key.clone());
                 self.anchors.insert(anchor, Node { key, source, line, value, is_literal: false, tag: Tag::None });
                 Ok(text.into_owned())
             }
-            Event::Alias(anchor) => Ok(self.alias(anchor, 0, line)?.text()?.to_owned()),
+            Event::Alias { anchor_id, .. } => Ok(self.alias(anchor_id, 0, line)?.text()?.to_owned()),
             _ => Err(Error::new(line, "a key is not a text", "put a value that starts with { in quotes")),
         }
     }

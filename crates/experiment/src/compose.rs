@@ -100,7 +100,7 @@ pub(crate) fn expand(source: String, experiment: &Path, is_set: &mut IsSet) -> R
 
 fn expand_for(mut source: String, experiment: &Path, folder: &Path, is_set: &mut IsSet) -> Result<String, Problem> {
     // The evaluation accepts these characters, and the lexer does not. Their stand-ins have as many bytes.
-    let spaced = source.replace('\t', " ").replace('\u{a0}', "  ").replace('\u{feff}', "\n\n\n");
+    let spaced = source.replace('\t', " ").replace('\u{a0}', "  ");
     let lexer = Lexer::new(&spaced, &Dialect::AllOptionsInternal, CodeMap::new(String::new(), spaced.clone()));
     let tokens: Vec<(usize, Token, usize)> = lexer.map_while(Result::ok).collect();
     let is_ours = |token: &Token| matches!(token, Token::Identifier(name) if name == "compose");

@@ -1,6 +1,8 @@
 //! The catalogue of experiments: files in directories, and files embedded in the binary.
 
 use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use super::{
@@ -244,14 +246,21 @@ pub(crate) fn read_file(path: &Path) -> Entry {
     Entry { name, experiment: experiment.map(|experiment| Experiment { variables, ..experiment }) }
 }
 
-/// Reads a text file of at most `mib_max` MiB, in any common encoding.
+/// Reads a text file of at most `mib_max` MiB, in UTF-8 or in UTF-16 with a byte-order mark.
 ///
 /// # Errors
 /// When it is missing, larger, or not text.
 pub fn read_text(path: &Path, mib_max: u64) -> Result<String, Problem> {
-    let text = match path.metadata() {
-        Ok(about) if about.len() > mib_max << 20 => Err(format!("it is larger than {mib_max} MiB")),
-        _ => std::fs::File::open(path).and_then(rumormill_table::read_text).map_err(|error| error.to_string()),
-    };
-    text.map_err(|why| Problem::new(format!("the file cannot be read: {why}")).in_file(path.display().to_string()))
+    read_bounded(path, mib_max)
+        .map_err(|why| Problem::new(format!("the file cannot be read: {why}")).in_file(path.display().to_string()))
+}
+
+fn read_bounded(path: &Path, mib_max: u64) -> io::Result<String> {
+    // The bytes are counted as they come, because a pipe has no size.
+    let mut reader = File::open(path)?.take((mib_max << 20) + 1);
+    let text = rumormill_table::read_text(&mut reader);
+    if reader.limit() == 0 {
+        return Err(io::Error::other(format!("it is larger than {mib_max} MiB")));
+    }
+    text
 }

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use rumormill_core::plan::{Fault, Plan};
 use serde_json::Value;
 
-use crate::problem::edit_distance;
 use crate::{Parameter, Program, ProgramKind};
 
 /// The placeholders that every host has, besides the experiment's parameters.
@@ -61,6 +60,6 @@ fn is_slip(typed: &str, name: &str) -> bool {
     const LETTERS_MIN: usize = 3;
     let letters = |word: &str| BTreeSet::from_iter(word.bytes());
     let typed = typed.to_ascii_lowercase();
-    let distance = edit_distance(&typed, name);
+    let distance = strsim::levenshtein(&typed, name);
     typed.len() >= LETTERS_MIN && (distance <= 1 || distance == 2 && letters(&typed) == letters(name))
 }

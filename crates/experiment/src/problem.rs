@@ -133,27 +133,15 @@ impl std::error::Error for Problems {}
 /// Returns the known name with the smallest edit distance to `typed`, if it is close enough to be a typo.
 #[must_use]
 pub fn did_you_mean<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    // The cost of a comparison grows with the length of what was typed.
+    const COMPARED_CHARACTERS_MAX: usize = 64;
+    let typed: String = typed.chars().take(COMPARED_CHARACTERS_MAX).collect();
     known
         .into_iter()
-        .map(|name| (edit_distance(typed, name), name))
+        .map(|name| (strsim::levenshtein(&typed, name), name))
         .filter(|&(distance, name)| distance <= 1 + name.len() / 3)
         .min()
         .map(|(_, name)| name)
-}
-
-/// The Levenshtein distance, over the first 64 characters.
-pub(crate) fn edit_distance(from: &str, to: &str) -> usize {
-    let to: Vec<char> = to.chars().take(64).collect();
-    let mut row: Vec<usize> = (0..=to.len()).collect();
-    for (line, one) in from.chars().take(64).enumerate() {
-        let mut diagonal = std::mem::replace(&mut row[0], line + 1);
-        for (column, &other) in to.iter().enumerate() {
-            let replaced = diagonal + usize::from(one != other);
-            diagonal = row[column + 1];
-            row[column + 1] = replaced.min(diagonal + 1).min(row[column] + 1);
-        }
-    }
-    row[to.len()]
 }
 
 #[cfg(test)]

@@ -1,8 +1,11 @@
 //! Reads delimited text tables, as written by hand or by spreadsheets, row by row and in bounded memory.
 //!
-//! The encoding is UTF-8, UTF-16 or Windows-1252, with or without a byte-order mark. The separator is detected from the
-//! first lines. Quoting follows RFC 4180. Unlike the `csv` crate, this reader rejects unclosed quotes and accepts `::`
-//! and runs of spaces as separators.
+//! A table is in UTF-8, in UTF-16 with a byte-order mark, or in Windows-1252. Its first lines decide the encoding and the
+//! separator for the whole file. Cells are parsed by `csv-core`, the parser inside the `csv` crate, whose own reader
+//! would not report an unclosed quote.
+//!
+//! [`decode`] and [`read_text`] read the user's other text files.
+#![warn(clippy::disallowed_methods)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod lines;
@@ -10,20 +13,20 @@ mod notation;
 mod separator;
 #[cfg(test)]
 mod tests;
+mod text;
 
-use std::collections::VecDeque;
-use std::io::{self, Read};
+use std::io::{self, Cursor, Read};
 
 use lines::Lines;
-pub use lines::read_text;
 pub use notation::{Notation, NumberError};
-use separator::{Separator, Split};
+use separator::{Split, Splitter};
+pub use text::{NotText, decode, read_text};
 
 /// Maximum length of a row, in bytes.
 pub const ROW_BYTES_MAX: usize = 1 << 20;
 
-/// Maximum number of lines sampled to detect the separator.
-const SAMPLE_LINES: usize = 30;
+/// The encoding and the separator are chosen from this many bytes at the start of a table.
+const HEAD_BYTES: usize = 1 << 20;
 
 /// Why a table cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -76,72 +79,81 @@ impl Row {
 /// A streaming table reader.
 pub struct Table<'a> {
     lines: Lines<'a>,
-    sample: VecDeque<(u64, String)>,
-    separator: Separator,
-    line: String,
+    splitter: Splitter,
+    /// The lines of the current row.
+    text: String,
     row: Row,
 }
 
 impl<'a> Table<'a> {
-    /// Reads the first lines to detect the encoding and the separator.
+    /// Reads the first lines to choose the encoding and the separator.
     ///
     /// # Errors
     /// When reading fails, or the file is not text.
-    pub fn open(reader: impl Read + 'a) -> Result<Self, Error> {
-        let (mut lines, mut sample, mut line) = (Lines::open(reader)?, VecDeque::new(), String::new());
-        while sample.len() < SAMPLE_LINES
-            && let Some(number) = lines.next(&mut line)?
-        {
-            sample.push_back((number, std::mem::take(&mut line)));
-            // Skip leading comments: they do not reveal the separator, and a long licence could fill the sample.
-            if sample.len() == SAMPLE_LINES && number < 1_000 && separator::is_comment(&sample[0].1) {
-                sample.pop_front();
-            }
+    pub fn open(mut reader: impl Read + 'a) -> Result<Self, Error> {
+        let mut head = Vec::new();
+        reader.by_ref().take(HEAD_BYTES as u64).read_to_end(&mut head)?;
+        // The last line is left out of a full head, because its last character may be cut in two.
+        let whole_lines = match head.iter().rposition(|byte| *byte == b'\n') {
+            Some(end) if head.len() == HEAD_BYTES => &head[..end],
+            _ => &head,
+        };
+        let encoding = lines::encoding_of(whole_lines);
+        let (text, ..) = encoding.decode(&head);
+        if text.lines().next().is_some_and(|line| line.contains('\0')) {
+            let found =
+                "a spreadsheet, a compressed file, or UTF-16 without a byte-order mark; save it as CSV in UTF-8";
+            return Err(Error::Line { line: 1, expected: "text", found });
         }
-        let declared = sample.front().and_then(|(_, first)| Separator::declared(first));
-        let separator = declared.inspect(|_| drop(sample.pop_front()));
-        let separator = separator.unwrap_or_else(|| Separator::detect(sample.iter().map(|(_, line)| line.as_str())));
-        Ok(Self { lines, sample, separator, line, row: Row::default() })
+        let splitter = Splitter::new(separator::choose(&text));
+        let lines = Lines::new(Cursor::new(head).chain(reader), encoding);
+        Ok(Self { lines, splitter, text: String::new(), row: Row::default() })
     }
 
     /// Returns the number notation implied by the separator. [`Notation::learn`] refines it.
     #[must_use]
     pub fn notation(&self) -> Notation {
-        Notation::new(self.separator == Separator::Text(";"))
+        Notation::new(self.splitter.separator == ";")
     }
 
     /// Returns the next row that is not blank.
     ///
     /// # Errors
-    /// When reading fails, a quote is not closed, or a row is longer than [`ROW_BYTES_MAX`].
+    /// When reading fails, the encoding changes, a quote is not closed, or a row is longer than [`ROW_BYTES_MAX`].
     pub fn next_row(&mut self) -> Result<Option<&Row>, Error> {
-        let mut text = std::mem::take(&mut self.line);
-        while let Some(line) = self.next_line(&mut text)? {
-            (self.row.line, self.row.is_comment) = (line, separator::is_comment(&text));
-            let mut split = self.separator.split(&text, &mut self.row);
-            if split == Split::OpenQuote && !self.row.is_comment {
-                let mut more = String::new();
-                while split == Split::OpenQuote && text.len() < ROW_BYTES_MAX && self.next_line(&mut more)?.is_some() {
-                    text.extend(["\n", &more]);
-                    if more.contains('"') {
-                        split = self.separator.split(&text, &mut self.row);
-                    }
-                }
-                if split != Split::Whole {
-                    return Err(Error::Line { line, expected: "a closing quote", found: "none" });
-                }
+        loop {
+            self.text.clear();
+            let Some(line) = self.lines.append_to(&mut self.text)? else { return Ok(None) };
+            if separator::is_decoration(&self.text) {
+                continue;
             }
-            if !self.row.text.trim().is_empty() && !separator::is_rule(&text) {
-                self.line = text;
+            self.row.line = line;
+            self.row.is_comment = separator::is_comment(&self.text);
+            if self.splitter.split(&self.text, &mut self.row) == Split::OpenQuote && !self.row.is_comment {
+                self.finish_quoted_row()?;
+            }
+            if !self.row.text.trim().is_empty() {
                 return Ok(Some(&self.row));
             }
         }
-        Ok(None)
     }
 
-    fn next_line(&mut self, text: &mut String) -> Result<Option<u64>, Error> {
-        let Some((number, line)) = self.sample.pop_front() else { return self.lines.next(text) };
-        *text = line;
-        Ok(Some(number))
+    /// Reads the other lines of a row whose first line ends inside a quoted cell.
+    ///
+    /// The row's quotes must pair up. Otherwise a forgotten quote would swallow the rows up to the next quoted cell.
+    fn finish_quoted_row(&mut self) -> Result<(), Error> {
+        let mut quotes = self.text.matches('"').count();
+        let mut counted = self.text.len();
+        while counted < ROW_BYTES_MAX && self.lines.append_to(&mut self.text)?.is_some() {
+            quotes += self.text[counted..].matches('"').count();
+            counted = self.text.len();
+            if quotes.is_multiple_of(2) {
+                match self.splitter.split(&self.text, &mut self.row) {
+                    Split::Whole => return Ok(()),
+                    Split::OpenQuote => break,
+                }
+            }
+        }
+        Err(Error::Line { line: self.row.line, expected: "a closing quote", found: "none" })
     }
 }

@@ -1,120 +1,146 @@
-//! Detects a table's separator, and splits lines at it.
+//! Chooses a table's separator, and splits rows at it.
 
 use std::collections::BTreeMap;
+
+use csv_core::{ReadFieldResult, ReaderBuilder};
 
 use crate::Row;
 
 /// The separators in order of preference. The comma is last because it also occurs inside numbers and titles.
 const CANDIDATES: [&str; 5] = ["::", "\t", ";", "|", ","];
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Separator {
-    Text(&'static str),
-    Spaces,
+/// The separator that stands for any run of white space.
+const SPACES: &str = " ";
+
+/// Maximum number of lines from which the separator is chosen.
+const SAMPLE_LINES: usize = 30;
+
+/// What spreadsheets write after `#` in a cell whose formula failed.
+const SPREADSHEET_ERRORS: [&str; 7] = ["N/A", "DIV/0!", "REF!", "VALUE!", "NAME?", "NUM!", "NULL!"];
+
+pub(crate) fn is_comment(line: &str) -> bool {
+    line.strip_prefix('#').is_some_and(|rest| !SPREADSHEET_ERRORS.iter().any(|error| rest.starts_with(error)))
 }
 
+/// Whether a line has no cells: it is blank, declares the separator, or is a rule or a fence of Markdown.
+pub(crate) fn is_decoration(line: &str) -> bool {
+    line.chars().all(|next| next.is_whitespace() || "-=+|:".contains(next))
+        || line.starts_with("```")
+        || declared_in(line).is_some()
+}
+
+/// Returns the separator that a line such as Excel's `sep=;` declares.
+fn declared_in(line: &str) -> Option<&'static str> {
+    let declared = line.trim_start_matches('"').strip_prefix("sep=")?.trim_end_matches(['"', '\n']);
+    CANDIDATES.into_iter().find(|candidate| *candidate == declared)
+}
+
+/// Returns the separator that the first lines of a table declare, or else the one that fits them best.
+pub(crate) fn choose(head: &str) -> &'static str {
+    let lines = head.split(['\n', '\r']);
+    if let Some(declared) = lines.clone().next().and_then(declared_in) {
+        return declared;
+    }
+    let rows = lines.filter(|line| !is_comment(line) && !is_decoration(line));
+    let sample: Vec<&str> = rows.take(SAMPLE_LINES).collect();
+
+    let mut best = SPACES;
+    let mut best_fit = Fit::default();
+    for candidate in CANDIDATES {
+        let fit = Fit::of(candidate, &sample);
+        if fit > best_fit {
+            best = candidate;
+            best_fit = fit;
+        }
+    }
+
+    // Spaces also occur inside names, so they separate only if most rows have nothing else that could.
+    let is_rare = best_fit.split * 2 <= sample.len() && Fit::of(SPACES, &sample).split > best_fit.split;
+    let is_decimal_mark = best == "," && sample.iter().any(|line| is_spaced_numbers(line));
+    if is_rare || is_decimal_mark { SPACES } else { best }
+}
+
+/// Whether a line consists of several numbers between spaces, such as `0 12,5`.
+fn is_spaced_numbers(line: &str) -> bool {
+    let mut parts = line.split_whitespace().flat_map(|word| word.split(','));
+    line.split_whitespace().count() > 1 && parts.all(|part| part.parse::<u64>().is_ok())
+}
+
+/// How well a separator fits some lines. Greater is better.
+#[derive(Default, PartialEq, PartialOrd)]
+struct Fit {
+    /// The most lines that it splits into the same number of cells.
+    alike: usize,
+    /// The number of lines that it splits at all.
+    split: usize,
+}
+
+impl Fit {
+    fn of(separator: &'static str, lines: &[&str]) -> Self {
+        let mut splitter = Splitter::new(separator);
+        let mut row = Row::default();
+        let mut lines_by_width = BTreeMap::new();
+        for line in lines {
+            splitter.split(&format!("{line}\n"), &mut row);
+            if row.cells().len() > 1 {
+                *lines_by_width.entry(row.cells().len()).or_insert(0) += 1;
+            }
+        }
+        Self { alike: lines_by_width.values().copied().max().unwrap_or(0), split: lines_by_width.values().sum() }
+    }
+}
+
+/// Whether a text holds a whole row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Split {
     Whole,
-    /// A cell has text after its closing quote, and was taken literally.
-    StrayQuote,
-    /// The line ends inside a quoted cell.
+    /// The text ends inside a quoted cell.
     OpenQuote,
 }
 
-pub(crate) fn is_comment(line: &str) -> bool {
-    let errors = ["N/A", "DIV/0!", "REF!", "VALUE!", "NAME?", "NUM!", "NULL!"];
-    line.strip_prefix('#').is_some_and(|rest| !errors.iter().any(|error| rest.starts_with(error)))
+/// Splits rows into cells.
+pub(crate) struct Splitter {
+    pub(crate) separator: &'static str,
+    csv: csv_core::Reader,
+    cell: Vec<u8>,
 }
 
-/// Whether a line is a horizontal rule, such as the one below a Markdown table's header.
-pub(crate) fn is_rule(line: &str) -> bool {
-    line.starts_with("```") || line.chars().all(|c| "-=+|: ".contains(c))
-}
-
-impl Separator {
-    /// Parses an Excel separator declaration such as `sep=;`.
-    pub(crate) fn declared(line: &str) -> Option<Self> {
-        let declared = line.trim_matches('"').strip_prefix("sep=")?;
-        CANDIDATES.into_iter().find(|candidate| *candidate == declared).map(Self::Text)
+impl Splitter {
+    pub(crate) fn new(separator: &'static str) -> Self {
+        let csv = ReaderBuilder::new().delimiter(separator.as_bytes()[0]).build();
+        Self { separator, csv, cell: Vec::new() }
     }
 
-    /// Returns the separator that splits the most lines into the same number of cells.
-    pub(crate) fn detect<'a>(lines: impl Iterator<Item = &'a str>) -> Self {
-        let lines: Vec<&str> = lines.filter(|line| !is_comment(line) && !is_rule(line)).collect();
-        let score = |separator: Self| {
-            let (mut row, mut widths) = (Row::default(), BTreeMap::new());
-            for line in &lines {
-                separator.split(line, &mut row);
-                *widths.entry(row.ends.len()).or_insert(0) += 1;
-            }
-            let consistent = widths.range(2..).map(|(_, count)| *count).max().unwrap_or(0);
-            (consistent, widths.range(2..).map(|(_, count)| count).sum::<usize>())
-        };
-        let best = CANDIDATES.into_iter().rev().map(Self::Text).max_by_key(|&separator| score(separator));
-        let best = best.unwrap_or(Self::Spaces);
-        // In `0 12,5`, the comma is a decimal mark.
-        let has_spaced_numbers = |line: &&str| {
-            let words: Vec<&str> = line.split_whitespace().collect();
-            let is_number = |word: &&str| word.split(',').all(|part| part.parse::<u64>().is_ok());
-            words.len() > 1 && words.iter().all(is_number)
-        };
-        let is_spaced = best == Self::Text(",") && lines.iter().any(has_spaced_numbers);
-        let is_rare = score(best).1 * 2 <= lines.len() && score(Self::Spaces).1 > score(best).1;
-        if is_spaced || is_rare { Self::Spaces } else { best }
-    }
-
-    /// Splits off the text before the first separator.
-    fn cut(self, text: &str) -> (&str, Option<&str>) {
-        let cut = match self {
-            Self::Text("::") => text.split_once("::"),
-            Self::Text(byte) => {
-                let at = text.bytes().position(|other| [other] == byte.as_bytes());
-                at.map(|at| (&text[..at], &text[at + 1..]))
-            }
-            Self::Spaces => text.split_once(char::is_whitespace),
-        };
-        cut.map_or((text, None), |(cell, rest)| (cell, Some(rest)))
-    }
-
-    /// Replaces the cells of `row` with those of `line`.
-    pub(crate) fn split(self, line: &str, row: &mut Row) -> Split {
+    /// Replaces the cells of `row` with those of `text`, which ends with LF.
+    pub(crate) fn split(&mut self, text: &str, row: &mut Row) -> Split {
         row.text.clear();
         row.ends.clear();
-        // MovieLens files (`::`) and Markdown tables (`|`) do not use quoting.
-        let has_quoting = !matches!(self, Self::Text("::" | "|"));
-        let (mut rest, mut split) = (Some(line), Split::Whole);
-        while let Some(text) = rest {
-            let text = if self == Self::Spaces { text.trim_start() } else { text.trim_start_matches(' ') };
-            if self == Self::Spaces && text.is_empty() {
-                break;
-            }
-            if let Some(inner) = text.strip_prefix('"').filter(|_| has_quoting) {
-                let Some(end) = closing_quote(inner) else { return Split::OpenQuote };
-                let (between, after) = self.cut(&inner[end + 1..]);
-                if between.trim().is_empty() {
-                    row.push(&inner[..end].replace("\"\"", "\""));
-                    rest = after;
-                    continue;
+        match self.separator {
+            // MovieLens files and Markdown tables do not use quoting.
+            "::" | "|" => {
+                for cell in text.split(self.separator) {
+                    row.push(cell);
                 }
-                split = Split::StrayQuote;
+                Split::Whole
             }
-            let (cell, after) = self.cut(text);
-            row.push(cell);
-            rest = after;
+            SPACES => self.split_csv(&(text.trim().replace(char::is_whitespace, SPACES) + "\n"), row),
+            _ => self.split_csv(text, row),
         }
-        split
     }
-}
 
-/// Returns the position of the first quote that is not doubled.
-fn closing_quote(text: &str) -> Option<usize> {
-    let mut from = 0;
-    loop {
-        let at = from + text[from..].find('"')?;
-        if !text[at + 1..].starts_with('"') {
-            return Some(at);
+    fn split_csv(&mut self, mut text: &str, row: &mut Row) -> Split {
+        self.csv.reset();
+        self.cell.resize(text.len(), 0);
+        loop {
+            // The parser sees a quote only at the very start of a cell, and people write `a, "b"`.
+            text = text.trim_start_matches(' ');
+            let (result, read, written) = self.csv.read_field(text.as_bytes(), &mut self.cell);
+            let ReadFieldResult::Field { record_end } = result else { return Split::OpenQuote };
+            row.push(str::from_utf8(&self.cell[..written]).expect("the parser removes only ASCII characters"));
+            if record_end {
+                return Split::Whole;
+            }
+            text = &text[read..];
         }
-        from = at + 2;
     }
 }

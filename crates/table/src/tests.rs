@@ -12,23 +12,71 @@ fn rows(bytes: &[u8]) -> Result<Vec<Vec<String>>, String> {
     Ok(rows)
 }
 
+fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+    text.encode_utf16().flat_map(bytes).collect()
+}
+
 #[test]
 fn encoding_line_ending_and_separator_are_detected() {
     let plain = "id,name\n1,Café\n2,x\n";
-    let utf16 = |text: &str, bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
     let mut files = vec![
         b"id,name\n1,Caf\xe9\n2,x".to_vec(),
-        utf16(plain, u16::to_le_bytes),
         utf16(&format!("\u{feff}{plain}"), u16::to_le_bytes),
         utf16(&format!("\u{feff}{plain}"), u16::to_be_bytes),
     ];
-    files.extend([";", "\t", "::", "|", " ", "   ", ", ", " ; "].map(|to| plain.replace(',', to).into_bytes()));
+    files.extend([";", "\t", "::", "|", " ", "   ", " \t ", ", ", " ; "].map(|to| plain.replace(',', to).into_bytes()));
     files.extend(["\r\n", "\r", "\n\n", "\n,\n"].map(|to| plain.replace('\n', to).into_bytes()));
     let licence = "# \"a; b\n".repeat(50);
     files.extend(["\u{feff}", "sep=,\n", "```csv\n", &licence].map(|start| format!("{start}{plain}").into_bytes()));
     for file in files {
         assert_eq!(rows(&file).unwrap(), [["id", "name"], ["1", "Café"], ["2", "x"]], "{file:?}");
     }
+}
+
+#[test]
+fn a_table_has_one_encoding() {
+    // The bytes of `Ã©` in Windows-1252 are those of `é` in UTF-8, so either line could be the wrong one.
+    let error = "expected UTF-8, as in other lines, found another encoding; save the whole file as UTF-8";
+    assert_eq!(rows(b"1,Caf\xc3\xa9\n2,Caf\xe9\n").unwrap_err(), format!("line 2: {error}"));
+    assert_eq!(rows(b"1,Caf\xe9\n2,Caf\xc3\xa9\n").unwrap_err(), format!("line 1: {error}"));
+    assert_eq!(rows(b"1,\x80 \x96 \xe9\n").unwrap(), [["1", "€ – é"]]);
+    for unmarked in [utf16("a,b\n", u16::to_le_bytes), utf16("a,b\n", u16::to_be_bytes)] {
+        assert!(rows(&unmarked).unwrap_err().contains("UTF-16 without a byte-order mark"));
+    }
+}
+
+#[test]
+fn a_character_across_the_end_of_the_head_is_kept() {
+    let text = format!("{}2,xé\n", "1,x\n".repeat(HEAD_BYTES / 4 - 1));
+    assert_eq!(rows(text.as_bytes()).unwrap().last().unwrap(), &["2", "xé"]);
+}
+
+#[test]
+fn other_text_is_utf8_or_has_a_byte_order_mark() {
+    let marked = "\u{feff}a\r\né\r";
+    for bytes in ["a\r\né\r".into(), marked.into(), utf16(marked, u16::to_le_bytes), utf16(marked, u16::to_be_bytes)] {
+        assert_eq!(decode(&bytes).unwrap(), "a\r\né\r");
+        assert_eq!(read_text(&bytes[..]).unwrap(), "a\né\n");
+    }
+    assert_eq!(decode(b"a\nCaf\xe9").unwrap_err().to_string(), "line 2 is not UTF-8 text; save the file as UTF-8");
+    assert_eq!(decode(&utf16("a\n", u16::to_le_bytes)).unwrap_err().line, 1);
+}
+
+#[test]
+fn rows_know_their_first_line() {
+    for end in ["\n", "\r\n", "\r"] {
+        let text = "a,b\n\n\"c\nd\",e\nf,g".replace('\n', end);
+        let mut table = Table::open(text.as_bytes()).unwrap();
+        for line in [1, 3, 5] {
+            assert_eq!(table.next_row().unwrap().unwrap().line, line, "{text:?}");
+        }
+    }
+}
+
+#[test]
+fn a_declared_separator_wins() {
+    assert_eq!(rows(b"a;b,c\n").unwrap(), [["a", "b,c"]]);
+    assert_eq!(rows(b"sep=,\r\na;b,c\r\n").unwrap(), [["a;b", "c"]]);
 }
 
 #[test]
@@ -41,7 +89,9 @@ fn decimal_commas_do_not_separate_cells() {
 #[test]
 fn quoted_cells_may_contain_separators_quotes_and_line_breaks() {
     let text = b"\"a,\"\"b\"\"\",\"c\r\nd\"\n\"So\" it is,5\" disk\n";
-    assert_eq!(rows(text).unwrap(), [["a,\"b\"", "c\nd"], ["\"So\" it is", "5\" disk"]]);
+    assert_eq!(rows(text).unwrap(), [["a,\"b\"", "c\nd"], ["So it is", "5\" disk"]]);
+    assert_eq!(rows(b"1, \"a, b\" ,c").unwrap(), [["1", "a, b", "c"]]);
+    assert_eq!(rows(b"  1   \"a b\" c  ").unwrap(), [["1", "a b", "c"]]);
 }
 
 #[test]
@@ -50,7 +100,7 @@ fn malformed_input_is_rejected_with_its_line_number() {
         assert_eq!(rows(text.as_bytes()).unwrap_err(), "line 2: expected a closing quote, found none");
     }
     assert!(rows(&vec![b'x'; ROW_BYTES_MAX + 1]).unwrap_err().contains("at most 1 MiB"));
-    assert!(rows(b"PK\x03\x04rest").unwrap_err().contains("save it as CSV"));
+    assert!(rows(b"PK\x03\x04\x14\0rest").unwrap_err().contains("save it as CSV"));
 }
 
 #[test]

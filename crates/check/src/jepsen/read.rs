@@ -84,19 +84,21 @@ impl Datum {
     }
 }
 
+/// Decodes UTF-8, or UTF-16 that starts with a byte-order mark.
+///
+/// The standard library does it, because `encoding_rs` would add five crates to every program that uses the SDK.
 fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, BadInput> {
-    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = bytes.as_chunks().0.iter().copied().map(unit).collect();
-        String::from_utf16(&units).map(Cow::Owned).map_err(|error| BadInput { line: 0, text: error.to_string() })
+    let utf16 = match bytes {
+        [0xff, 0xfe, rest @ ..] => String::from_utf16le(rest),
+        [0xfe, 0xff, rest @ ..] => String::from_utf16be(rest),
+        [0xef, 0xbb, 0xbf, rest @ ..] | rest => {
+            return str::from_utf8(rest).map(Cow::Borrowed).map_err(|error| BadInput {
+                line: 1 + newlines(&rest[..error.valid_up_to()]),
+                text: "this is not UTF-8 text; unpack the file, or save it as UTF-8".into(),
+            });
+        }
     };
-    match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => str::from_utf8(rest).map(Cow::Borrowed).map_err(|error| BadInput {
-            line: 1 + newlines(&rest[..error.valid_up_to()]),
-            text: "this is not UTF-8 text; unpack the file, or save it as UTF-8".into(),
-        }),
-    }
+    utf16.map(Cow::Owned).map_err(|error| BadInput { line: 0, text: error.to_string() })
 }
 
 fn newlines(bytes: &[u8]) -> usize {

@@ -14,7 +14,7 @@ use rumormill_programs::maelstrom::{Distribution, FaultKind, NODES_MAX, Options,
 
 use crate::{JsonArgs, history::named, serve::LabArgs};
 
-const NODES_FILE_BYTES_MAX: u64 = 1 << 20;
+const NODES_FILE_MIB_MAX: u64 = 1;
 
 /// Test a node that was written for Maelstrom
 #[derive(clap::Parser)]
@@ -206,13 +206,11 @@ impl NodeArgs {
         }
         let (mut text, flag) = (String::new(), if self.nodes_file.is_some() { "--nodes-file" } else { "--nodes" });
         if let Some(path) = &self.nodes_file {
-            let read = File::open(path).and_then(|file| file.take(NODES_FILE_BYTES_MAX + 1).read_to_string(&mut text));
-            let length = read.with_context(|| format!("{flag}: cannot read {}", path.display()))?;
-            ensure!(length as u64 <= NODES_FILE_BYTES_MAX, "{flag}: {} has more than 1 MiB", path.display());
+            text = rumormill_experiment::read_text(path, NODES_FILE_MIB_MAX).context(flag)?;
         } else if self.nodes.is_empty() {
             return Ok((1..=5).map(|number| format!("n{number}")).collect());
         }
-        let lines = text.trim_start_matches('\u{feff}').lines().filter(|line| !line.trim().is_empty());
+        let lines = text.lines().filter(|line| !line.trim().is_empty());
         let nodes: Vec<String> =
             lines.chain(self.nodes.iter().map(String::as_str)).map(|name| name.trim().into()).collect();
         ensure!((1..=NODES_MAX).contains(&nodes.len()), "{flag}: name 1 to {NODES_MAX} nodes, not {}", nodes.len());

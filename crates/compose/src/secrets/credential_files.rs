@@ -42,7 +42,7 @@ impl Secrets {
             return true;
         }
         // A binary file, or a large one, is not read.
-        let Ok(text) = files::read(path) else { return false };
+        let Some(text) = files::read_lossy(path) else { return false };
         if text.lines().any(|line| line.starts_with("-----BEGIN") && line.trim_end().ends_with("PRIVATE KEY-----")) {
             return true;
         }
@@ -83,7 +83,7 @@ pub(super) fn add_mounted_credentials(path: &Path, depth: u32, found: &mut Vec<S
         }
     } else if is_listed(SETTINGS, &path.extension().unwrap_or_default().to_string_lossy())
         && path.metadata().is_ok_and(|metadata| metadata.len() <= SETTINGS_BYTES_MAX)
-        && let Ok(text) = files::read(path)
+        && let Some(text) = files::read_lossy(path)
     {
         found.extend(credentials_in_settings(&text));
     }

@@ -71,7 +71,7 @@ pub fn fill(arguments: &mut Json, folder: &Path, sources: &Sources) -> Result<Se
     }
 
     let Filler { mut secrets, defaults, .. } = filler;
-    let mut outside = Vec::from_iter(secrets.files.iter().filter_map(|file| files::read(file).ok()));
+    let mut outside = Vec::from_iter(secrets.files.iter().filter_map(|file| files::read_lossy(file)));
     // A program can read `.env` through a mount.
     outside.extend(credentials_in(&defaults));
     let ordinary = Ordinary::of(hosts);
@@ -220,7 +220,7 @@ fn read_env_files(names: &str, folder: &Path, outer: Lookup) -> Variables {
     let mut variables = Variables::new();
     for name in names.split(BETWEEN_FILES) {
         let raw = name.strip_prefix(RAW);
-        let text = files::read_with_line_ends(&folder.join(raw.unwrap_or(name))).unwrap_or_default();
+        let text = files::read(&folder.join(raw.unwrap_or(name))).unwrap_or_default();
         // What precedes an error is still of use, and a variable that is missing is reported.
         _ = match raw {
             Some(_) => env_file::parse_raw(&text, outer, &mut variables),

@@ -94,11 +94,11 @@ volumes: {data: }",
 pub const ODD: Files = &[
     (
         "compose.yaml",
-        r##"x-all: &all {A: merged}
+        r#"x-all: &all {A: merged}
 x-key: &key NAMED
 services:
   a:
-    image: "i"#comment
+    image: i
     env_file: a.env
     environment:
       <<: *all
@@ -107,7 +107,7 @@ services:
     extra_hosts: ['two=10.0.0.1,10.0.0.2']
     volumes: ['./a:app', '/dev/null:/hidden']
     stop_grace_period: 1.5m
-    restart: on-failure:2"##,
+    restart: on-failure:2"#,
     ),
     ("a.env", "FIRST=\"x\" SECOND=2\r\nLINES=\"1\r\n2\"\r\n"),
 ];

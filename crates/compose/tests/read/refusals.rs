@@ -63,6 +63,7 @@ fn mistakes() {
     assert_refused("healthcheck: {test: [curl]}", 4, "CMD-SHELL");
     assert_refused("image: j", 4, "image appears twice");
     assert_refused("user: a: b", 4, "invalid YAML");
+    assert_refused("user: \"a\"#comment", 4, "comments must be separated");
     assert_refused("command: a 'b", 4, "within quotes");
     assert_refused("user: ${EMPTY:?who}", 4, "EMPTY needs a value: who");
     assert_refused("user: ${SETé}", 4, "invalid substitution");

@@ -122,3 +122,11 @@ fn a_value_that_looks_like_a_credential_can_still_be_a_path_or_a_number() {
     assert_eq!((hosts.len(), &hosts[0]["mounts"][0]["source"]), (2, &json!("postgres")));
     assert_eq!(hosts[0]["environment"]["P"], "{secret:DB_PASSWORD@.env}");
 }
+
+#[test]
+fn a_comment_in_another_encoding_does_not_hide_a_credential() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("app.conf");
+    std::fs::write(&path, b"# Caf\xe9\npassword = x7Kq92mfLw0p\n").unwrap();
+    assert!(rumormill_compose::Secrets::default().are_in_file(&path, true));
+}

@@ -33,9 +33,8 @@ impl Defaults {
         if !Path::new(FILE).is_file() {
             return defaults;
         }
-        match fs::read(FILE) {
-            Ok(bytes) if bytes.contains(&0) => output::warning(&format!("{FILE} is ignored; save it as UTF-8")),
-            Ok(bytes) => defaults.apply(&String::from_utf8_lossy(&bytes)),
+        match fs::File::open(FILE).and_then(rumormill_table::read_text) {
+            Ok(source) => defaults.apply(&source),
             Err(error) => output::warning(&format!("cannot read {FILE}: {error}")),
         }
         defaults
@@ -101,8 +100,7 @@ impl<'a> Assignment<'a> {
 fn assignments(source: &str) -> BTreeMap<&str, Assignment<'_>> {
     let mut found = BTreeMap::new();
     let mut open_quote = None;
-    let lines = source.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r'));
-    for (line, text) in (1..).zip(lines) {
+    for (line, text) in (1..).zip(source.lines()) {
         if let Some(quote) = open_quote {
             open_quote = (!text.contains(quote)).then_some(quote);
             continue;

@@ -22,14 +22,15 @@ fn is_ignore_file(name: &[u8]) -> bool {
 }
 
 fn read_file(path: &Path) -> anyhow::Result<Gitignore> {
-    let text = match fs::read_to_string(path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
-        text => text.with_context(|| format!("cannot read {}, which must be UTF-8", path.display()))?,
+    let bytes = match fs::read(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
+        bytes => bytes.with_context(|| format!("cannot read {}", path.display()))?,
     };
+    let text = rumormill_table::decode(&bytes).with_context(|| format!("cannot read {}", path.display()))?;
     // A lone carriage return ends a line only in a file without line feeds. Elsewhere it is part of the pattern.
     let text = if text.contains('\n') { text } else { text.replace('\r', "\n") };
     let mut builder = GitignoreBuilder::new("");
-    for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
+    for (number, line) in (1..).zip(text.lines()) {
         builder.add_line(None, line).with_context(|| format!("{}, line {number}", path.display()))?;
     }
     Ok(builder.build()?)
