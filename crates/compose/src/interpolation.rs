@@ -125,7 +125,7 @@ pub(crate) fn split_variable(text: &str) -> Option<(&str, &str)> {
 pub(crate) fn split_name(text: &str) -> Option<(&str, &str)> {
     let end = text.find(|next: char| !next.is_ascii_alphanumeric() && next != '_').unwrap_or(text.len());
     let is_name = end > 0 && !text.starts_with(|first: char| first.is_ascii_digit());
-    is_name.then(|| text.split_at(end))
+    if is_name { Some(text.split_at(end)) } else { None }
 }
 
 /// The brace that matches one before `text`. If they do not balance, Compose takes the last.

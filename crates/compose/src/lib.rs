@@ -5,6 +5,7 @@
 //!
 //! Unlike in Compose, unquoted dates and octal escapes in env files stay as written. If any service has an
 //! `ipv4_address`, the subnet's broadcast address does not work, and packet captures show `10.0.0.N`.
+#![warn(clippy::disallowed_methods)]
 
 mod dependencies;
 mod discovery;

@@ -123,6 +123,8 @@ pub(crate) fn settle(node: &mut Node) {
     node.tag = Tag::None;
     if let Value::List(children) | Value::Map(children) = &mut node.value {
         children.retain(|child| child.tag != Tag::Reset);
-        children.iter_mut().for_each(settle);
+        for child in children {
+            settle(child);
+        }
     }
 }

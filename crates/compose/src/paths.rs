@@ -27,7 +27,10 @@ impl Paths {
 
     /// The Compose file's folder, unless it is the experiment's.
     pub(crate) fn image_folder(&self) -> Option<String> {
-        (self.project != self.experiment).then(|| self.relative(&self.project))
+        if self.project == self.experiment {
+            return None;
+        }
+        Some(self.relative(&self.project))
     }
 
     /// The absolute path for one that is written at `place`.

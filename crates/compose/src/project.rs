@@ -101,7 +101,7 @@ fn reduce(name: &str) -> Option<String> {
     let mut name = name.to_lowercase();
     name.retain(|next| next.is_ascii_alphanumeric() || "_-".contains(next));
     let name = name.trim_start_matches(['_', '-']);
-    (!name.is_empty()).then(|| name.to_owned())
+    if name.is_empty() { None } else { Some(name.to_owned()) }
 }
 
 /// Those of the command line, of the variable, or of `x-rumormill`.
@@ -159,7 +159,9 @@ fn hosts<'a>(active: &[&'a Node], context: &Context<'a>) -> Result<Vec<ServiceHo
 /// Fails with all that is wrong with any of them.
 fn read_all<'a>(active: &[&'a Node], context: &Context<'a>) -> Result<Vec<Service<'a>>> {
     let mut obstacles = Obstacles::default();
-    context.notes.take_refusals().into_iter().for_each(|error| obstacles.add_mistake(error));
+    for error in context.notes.take_refusals() {
+        obstacles.add_mistake(error);
+    }
     let mut network = networks::Network::default();
     let mut services = Vec::new();
     let mut count = 0;

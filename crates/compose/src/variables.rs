@@ -32,7 +32,7 @@ impl Defaults {
     /// Returns the outermost that has the variable.
     fn with(&self, name: &str) -> Option<&Self> {
         let outer = self.outer.as_ref().and_then(|outer| outer.with(name));
-        outer.or(self.values.contains_key(name).then_some(self))
+        if outer.is_none() && self.values.contains_key(name) { Some(self) } else { outer }
     }
 }
 

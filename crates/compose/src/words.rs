@@ -71,7 +71,7 @@ fn split(text: &str) -> Option<(Vec<String>, Option<char>)> {
         }
     }
     words.extend(word);
-    closer.is_none().then_some((words, None))
+    if closer.is_none() { Some((words, None)) } else { None }
 }
 
 /// Splits what follows an opening brace after the closing one, if the two enclose a reference.

@@ -115,7 +115,9 @@ fn expand_for(mut source: String, experiment: &Path, folder: &Path, is_set: &mut
         let Some((files, are_listed, end)) = arguments(&tokens[index + 1..]) else { continue };
         let beside = |file: &&str| experiment.with_file_name(file);
         let mut options = Options::default();
-        options.overrides = are_listed.then(|| files[1..].iter().map(|file| resolved(&beside(file))).collect());
+        if are_listed {
+            options.overrides = Some(files[1..].iter().map(|file| resolved(&beside(file))).collect());
+        }
         let stack = read(&beside(&files[0]), folder, &options)?;
         is_set.extend(stack.is_set);
         let hosts = literal(&stack.hosts.into());
@@ -143,5 +145,8 @@ fn arguments(tokens: &[(usize, Token, usize)]) -> Option<(Vec<&str>, bool, usize
             _ => return None,
         }
     }
-    (!files.is_empty()).then_some((files, are_listed, tokens[close].2))
+    if files.is_empty() {
+        return None;
+    }
+    Some((files, are_listed, tokens[close].2))
 }

@@ -13,7 +13,8 @@ use crate::{Experiment, Kind, Mode, Parameter, Problem, Program, Setup, Values};
 /// Splits `file.py` or `file.py:Class` into the path and the possibly empty `:Class` suffix.
 pub(crate) fn python_target(name: &str) -> Option<(&Path, &str)> {
     let (path, class) = name.split_at(name.rfind(".py")? + 3);
-    (class.is_empty() || class.starts_with(':') && !class.contains(['/', '.'])).then_some((Path::new(path), class))
+    let names_class = class.starts_with(':') && !class.contains(['/', '.']);
+    if class.is_empty() || names_class { Some((Path::new(path), class)) } else { None }
 }
 
 /// Generates the default experiment for a protocol written in Python.

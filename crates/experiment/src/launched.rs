@@ -45,7 +45,7 @@ fn has_launchable_main(source: &str) -> bool {
     let mut mains = outline.lines().filter_map(|line| {
         let line = line.strip_prefix("async ").unwrap_or(line);
         let (name, parameters) = header(line.strip_prefix("def ")?)?;
-        (name == "main").then_some(parameters)
+        if name == "main" { Some(parameters) } else { None }
     });
     mains.next_back().is_some_and(|parameters| takes_the_arguments(&parameters)) && !has_simulated_class(&outline)
 }
@@ -85,12 +85,16 @@ fn outline(source: &str) -> String {
             '#' => length = rest.find(['\n', '\r']).unwrap_or(rest.len()),
             '"' | '\'' => length = string_length(rest),
             '(' | '[' | '{' => {
-                outline.extend((depth == 0).then_some(first));
+                if depth == 0 {
+                    outline.push(first);
+                }
                 depth += 1;
             }
             ')' | ']' | '}' => {
                 depth = depth.saturating_sub(1);
-                outline.extend((depth == 0).then_some(first));
+                if depth == 0 {
+                    outline.push(first);
+                }
             }
             _ if depth > 1 => {}
             '\n' | '\r' if depth == 0 => outline.push('\n'),

@@ -4,6 +4,7 @@
 //! stop condition. Start with [`Gallery::find`] to load an [`Experiment`] by name, or [`Experiment::read`] to parse one
 //! from text. [`Experiment::resolve`] then turns the user's parameter [`Values`] into the [`Setup`] of a run. Invalid
 //! input is reported as a [`Problem`] with its location.
+#![warn(clippy::disallowed_methods)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod combinations;
@@ -99,7 +100,10 @@ impl Experiment {
     /// Fails if the source is not a valid experiment, or does not resolve with its default values.
     pub fn read(name: &str, source: impl Into<Arc<str>>, path: Option<PathBuf>) -> Result<Self, Problem> {
         let source = source.into();
-        let file = path.as_ref().map_or_else(|| format!("{name}.star"), |path| path.display().to_string());
+        let file = match &path {
+            Some(path) => path.display().to_string(),
+            None => format!("{name}.star"),
+        };
         let definition = language::define(&file, &source)?;
         let mut modes = Vec::new();
         for mode in &definition.modes {

@@ -40,8 +40,16 @@ pub(crate) fn warnings(program: &Program, plan: &Plan, parameters: &[Parameter])
 fn collect_texts<'a>(value: &'a Value, texts: &mut Vec<&'a str>) {
     match value {
         Value::String(text) => texts.push(text),
-        Value::Array(items) => items.iter().for_each(|item| collect_texts(item, texts)),
-        Value::Object(fields) => fields.values().for_each(|field| collect_texts(field, texts)),
+        Value::Array(items) => {
+            for item in items {
+                collect_texts(item, texts);
+            }
+        }
+        Value::Object(fields) => {
+            for field in fields.values() {
+                collect_texts(field, texts);
+            }
+        }
         _ => {}
     }
 }
@@ -51,7 +59,7 @@ fn names_in_braces(text: &str) -> impl Iterator<Item = &str> {
     text.match_indices('{').filter(|(start, _)| !text[..*start].ends_with('$')).filter_map(|(start, _)| {
         let rest = &text[start + 1..];
         let end = rest.find(|letter: char| !letter.is_ascii_alphanumeric() && !"_-".contains(letter))?;
-        rest[end..].starts_with(['}', ':']).then(|| &rest[..end])
+        if rest[end..].starts_with(['}', ':']) { Some(&rest[..end]) } else { None }
     })
 }
 

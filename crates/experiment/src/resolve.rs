@@ -224,7 +224,10 @@ impl Experiment {
 
     /// The experiment's file name, as shown in errors.
     pub fn file(&self) -> String {
-        self.path.as_ref().map_or_else(|| format!("{}.star", self.name), |path| path.display().to_string())
+        match &self.path {
+            Some(path) => path.display().to_string(),
+            None => format!("{}.star", self.name),
+        }
     }
 }
 

@@ -24,8 +24,10 @@ pub(crate) fn about_folder(name: &str) -> Option<String> {
     if !paths.is_empty() {
         return Some(format!("it is a folder; name a file in it: {}", paths.join(", ")));
     }
-    let is_crate = folder.join("Cargo.toml").is_file();
-    is_crate.then(|| format!("it is a crate without experiments; for its simulations, `cd {name}` and `cargo test`"))
+    if !folder.join("Cargo.toml").is_file() {
+        return None;
+    }
+    Some(format!("it is a crate without experiments; for its simulations, `cd {name}` and `cargo test`"))
 }
 
 /// Returns what to do if `name` lacks a file's extension, or is a Python file in `folders` that cannot be launched.
@@ -44,7 +46,10 @@ pub(crate) fn about_program(name: &str) -> Option<String> {
     let search_path = std::env::var_os("PATH").unwrap_or_default();
     let mut folders = std::env::split_paths(&search_path).chain([PathBuf::new()]);
     let is_program = folders.any(|folder| is_executable(&folder.join(program)));
-    is_program.then(|| format!("{program} is a program; to test a server, start with `rumormill new NAME --server`"))
+    if !is_program {
+        return None;
+    }
+    Some(format!("{program} is a program; to test a server, start with `rumormill new NAME --server`"))
 }
 
 fn is_executable(path: &Path) -> bool {

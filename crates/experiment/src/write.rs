@@ -63,7 +63,9 @@ impl Experiment {
         }
         field("topic", &quote(SAVED_TOPIC));
         field("protocol", &quote(&self.protocol));
-        seed.iter().for_each(|seed| field("seed", &seed.to_string()));
+        if let Some(seed) = seed {
+            field("seed", &seed.to_string());
+        }
         let parameters =
             self.parameters.iter().map(|one| parameter(one, values.get(&one.name).unwrap_or(&one.default)));
         field("parameters", &list(parameters));

@@ -62,7 +62,9 @@ fn hosts_of(file: &Path, folder: &Path, options: Value) -> Result<Vec<Value>, St
             }
         }
         for key in ["after", "after_start", "after_exit", "aliases", "mounts"] {
-            host.get_mut(key).and_then(Value::as_array_mut).into_iter().for_each(|it| it.sort_by_key(Value::to_string));
+            if let Some(Value::Array(items)) = host.get_mut(key) {
+                items.sort_by_key(Value::to_string);
+            }
         }
     }
     hosts.sort_by_key(|host| host["name"].to_string());

@@ -78,7 +78,7 @@ fn a_literal_is_found_again_after_edits_and_named_when_it_is_gone() {
     std::fs::remove_file(&file).unwrap();
     let error = filled(hosts.clone(), folder.path(), &crate::variable).unwrap_err();
     assert!(error.contains("the secret A_DB_PASSWORD is stored only by its name"), "{error}");
-    let given = |name: &str| (name == "A_DB_PASSWORD").then(|| "hush-three".into());
+    let given = |name: &str| if name == "A_DB_PASSWORD" { Some("hush-three".into()) } else { None };
     assert_eq!(filled(hosts, folder.path(), &given).unwrap()[0]["environment"]["DB_PASSWORD"], "hush-three");
 }
 

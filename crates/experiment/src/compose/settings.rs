@@ -62,8 +62,10 @@ impl<'a> Settings<'a> {
 
     /// Returns the keyword arguments of `http_client(..)`, if it is to be called.
     pub(super) fn clients(&self) -> Option<Json> {
-        let arguments = self.requests.iter().map(|setting| (setting.name.clone(), setting.value.clone()));
-        (!self.requests.is_empty()).then(|| arguments.collect())
+        if self.requests.is_empty() {
+            return None;
+        }
+        Some(self.requests.iter().map(|setting| (setting.name.clone(), setting.value.clone())).collect())
     }
 
     /// Moves an error of that call to the first key that it mentions.

@@ -71,7 +71,10 @@ impl Expression {
 
     /// Returns the source with this seed written into it, if it draws random numbers and sets no seed of its own.
     pub(crate) fn seeded(&self, seed: u64) -> Option<String> {
-        (self.scope.draws > 0 && self.scope.seed.is_none()).then(|| format!("random.seed({seed}); {}", self.source))
+        if self.scope.draws == 0 || self.scope.seed.is_some() {
+            return None;
+        }
+        Some(format!("random.seed({seed}); {}", self.source))
     }
 
     /// Binds a variable other than `peerid`. Names that were not passed to `parse` are ignored.

@@ -41,7 +41,9 @@ mod tests {
         let get = |key, value, bytes| cache.get(key, || Ok::<_, ()>((value, bytes))).unwrap();
         assert_eq!([get(0, "old", 0), get(0, "new", 0)], ["old", "old"]);
         assert_eq!([get(1, "old", BYTES_MAX + 1), get(1, "new", 0)], ["old", "new"]);
-        (2..=ENTRIES_MAX).for_each(|key| _ = get(key, "other", 0));
+        for key in 2..=ENTRIES_MAX {
+            _ = get(key, "other", 0);
+        }
         assert_eq!([get(1, "newer", 0), get(0, "new", 0)], ["new", "new"]);
     }
 }

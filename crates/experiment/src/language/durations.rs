@@ -48,11 +48,17 @@ pub(super) fn apply<'v>(
 }
 
 fn compare<'v>(left: Value<'v>, right: Value<'v>) -> starlark::Result<Ordering> {
-    nanos(left).zip(nanos(right)).map_or_else(|| left.compare(right), |(left, right)| Ok(left.total_cmp(&right)))
+    match (nanos(left), nanos(right)) {
+        (Some(left), Some(right)) => Ok(left.total_cmp(&right)),
+        _ => left.compare(right),
+    }
 }
 
 fn equals<'v>(left: Value<'v>, right: Value<'v>) -> starlark::Result<bool> {
-    nanos(left).zip(nanos(right)).map_or_else(|| left.equals(right), |(left, right)| Ok(left == right))
+    match (nanos(left), nanos(right)) {
+        (Some(left), Some(right)) => Ok(left == right),
+        _ => left.equals(right),
+    }
 }
 
 /// Calls the standard `min`, `max` or `sorted`. Without a `key`, duration strings are compared as durations.

@@ -77,7 +77,7 @@ fn read_definition(file: &str, source: &str) -> Result<(Definition, usize), Prob
         let (protocol, program) = programs::protocol(field(&fields, "protocol").unwrap_or_default())?;
         let is_given = |name: &str| field(&fields, name).is_some_and(|value| !value.is_none());
         Ok(Definition {
-            explore_check: is_given("explore_check").then(|| list("explore_check")).transpose()?,
+            explore_check: if is_given("explore_check") { Some(list("explore_check")?) } else { None },
             declares_stop: is_given("stop"),
             seed: read::seed(field(&fields, "seed"))?,
             explore: read::explore(field(&fields, "explore"), &parameters)?,
@@ -139,8 +139,10 @@ fn read_scenario(file: &str, source: &str, values: &Parameters) -> Result<(Scena
         };
         Ok(Scenario {
             network: read_as("network", of("network")?, read::network)?.unwrap_or_default(),
-            topology: read_as("topology", of("topology")?, read::topology)?
-                .or((!names.is_empty()).then_some(Topology::Full)),
+            topology: match read_as("topology", of("topology")?, read::topology)? {
+                None if !names.is_empty() => Some(Topology::Full),
+                topology => topology,
+            },
             disk: read_as("disk", of("disk")?, read::disk)?,
             faults: read_as("faults", of("faults")?, faults)?.unwrap_or_default(),
             churn: read_as("churn", of("churn")?, churn)?,
@@ -156,7 +158,9 @@ fn has_return(statement: &AstStmt, procedures: &mut Vec<String>) -> bool {
     let mut found = matches!(statement.node, StmtP::Return(_));
     statement.visit_stmt(|inner| found |= has_return(inner, procedures));
     let StmtP::Def(function) = &statement.node else { return found };
-    procedures.extend((!found).then(|| function.name.ident.clone()));
+    if !found {
+        procedures.push(function.name.ident.clone());
+    }
     false
 }
 

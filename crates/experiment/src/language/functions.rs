@@ -84,7 +84,10 @@ pub(super) fn parameters(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] variables: Option<UnpackListOrTuple<String>>,
         #[starlark(require = named, default = "")] help: &str,
     ) -> anyhow::Result<Data> {
-        let variables = variables.map_or_else(|| vec!["peerid".to_string()], |variables| variables.items);
+        let variables = match variables {
+            Some(variables) => variables.items,
+            None => vec!["peerid".to_string()],
+        };
         checked(Parameter { variables, ..declared(Kind::Expression, name, default.into(), help) })
     }
 }

@@ -147,7 +147,9 @@ pub(super) fn stand_in(name: &str) -> anyhow::Result<u32> {
     NAMES.with_borrow_mut(|names| {
         let index = names.iter().position(|known| known == name).unwrap_or(names.len());
         anyhow::ensure!(index < NAMES_MAX, "the plan names more than {NAMES_MAX} hosts");
-        names.extend((index == names.len()).then(|| name.into()));
+        if index == names.len() {
+            names.push(name.into());
+        }
         Ok(FIRST_NAMED + index as u32)
     })
 }

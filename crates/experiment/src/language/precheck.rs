@@ -75,7 +75,7 @@ fn track_nesting(token: &Token, counts: &mut Vec<usize>, elifs: &mut usize) -> O
     }
     // Count each open bracket as several tokens, because the parser recurses through every precedence level for it.
     let weight = counts.iter().sum::<usize>() + 5 * counts.len();
-    (weight > NESTING_MAX).then(|| "the code is nested too deeply".into())
+    if weight > NESTING_MAX { Some("the code is nested too deeply".into()) } else { None }
 }
 
 /// Whether the token is an augmented assignment, which would bypass the bounded operators.

@@ -21,7 +21,10 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] timeout: Option<&str>,
         #[starlark(require = named, default = false)] isolate: bool,
     ) -> anyhow::Result<Data> {
-        let arguments = isolate.then(|| (Program::ISOLATE.to_string(), Value::new_bool(true))).into_iter().collect();
+        let mut arguments = SmallMap::new();
+        if isolate {
+            arguments.insert(Program::ISOLATE.to_string(), Value::new_bool(true));
+        }
         with_arguments(new(ProgramKind::Python, vec![file.into()], [folder, name, timeout])?, arguments)
     }
 

@@ -25,7 +25,10 @@ pub(super) fn peers(value: Value<'_>) -> anyhow::Result<Peers> {
         return Ok(peers);
     }
     let list = UnpackListOrTuple::<Value<'_>>::unpack_value(value).ok().flatten();
-    numbers(&list.map_or_else(|| vec![value], |list| list.items))
+    match list {
+        Some(list) => numbers(&list.items),
+        None => numbers(&[value]),
+    }
 }
 
 /// Reads the numbers of peers, and the names of hosts.
@@ -240,7 +243,7 @@ pub(super) fn watch(value: Option<Value<'_>>, parameters: &[Parameter]) -> anyho
 
 pub(super) fn items<'v>(value: Value<'v>) -> Option<Vec<Value<'v>>> {
     let list = UnpackListOrTuple::<Value<'v>>::unpack_value(value).ok().flatten()?;
-    (list.items.len() <= ENTRIES_MAX).then_some(list.items)
+    if list.items.len() <= ENTRIES_MAX { Some(list.items) } else { None }
 }
 
 pub(super) fn is_function(value: Value<'_>) -> bool {

@@ -80,7 +80,9 @@ fn split(text: &str) -> Map<String, Json> {
         fields.insert(key.into(), word.into());
         rest = after.trim_start();
     }
-    fields.extend((!rest.is_empty()).then(|| ("body".into(), rest.into())));
+    if !rest.is_empty() {
+        fields.insert("body".into(), rest.into());
+    }
     fields
 }
 

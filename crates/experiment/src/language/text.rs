@@ -112,7 +112,10 @@ pub(super) fn percent(template: &str, values: Value<'_>) -> anyhow::Result<Strin
         } else {
             let value = values.next().context("there are too few values for the format string")?;
             let align = if spec.starts_with('0') { "" } else { ">" };
-            let spec = spec.strip_prefix('-').map_or_else(|| format!("{align}{spec}"), |spec| format!("<{spec}"));
+            let spec = match spec.strip_prefix('-') {
+                Some(spec) => format!("<{spec}"),
+                None => format!("{align}{spec}"),
+            };
             out = bounded(out + formatted(*value, &spec)?.as_str())?;
         }
         rest = after;
@@ -130,8 +133,9 @@ fn formatted(value: Value<'_>, spec: &str) -> anyhow::Result<String> {
     let (has_plus, rest) = rest.strip_prefix('+').map_or((false, rest), |rest| (true, rest));
     let (sizes, kind) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(rest.len()));
     let (width, precision) = sizes.split_once('.').unwrap_or((sizes, ""));
-    let size = |digits: &str| (!digits.is_empty()).then(|| within(digits.parse()?)).transpose();
-    let (is_zero_padded, width, precision) = (width.starts_with('0'), size(width)?.unwrap_or(0), size(precision)?);
+    let is_zero_padded = width.starts_with('0');
+    let width = if width.is_empty() { 0 } else { within(width.parse()?)? };
+    let precision = if precision.is_empty() { None } else { Some(within(precision.parse()?)?) };
     let number = UnpackFloat::unpack_value(value).ok().flatten().map(|number| number.0);
     let integer = |number: f64| i64::unpack_value(value).ok().flatten().unwrap_or(number as i64);
     let text = match (kind, number, precision) {
@@ -173,7 +177,10 @@ fn join(separator: &str, items: impl Iterator<Item = anyhow::Result<String>>) ->
 }
 
 fn text(value: Value<'_>) -> anyhow::Result<String> {
-    value.unpack_str().map_or_else(|| literal(value), |text| Ok(text.into()))
+    match value.unpack_str() {
+        Some(text) => Ok(text.into()),
+        None => literal(value),
+    }
 }
 
 /// Returns a value's `repr`, with a length limit: nested lists that share items can have exponentially long text.

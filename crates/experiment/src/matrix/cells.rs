@@ -79,7 +79,9 @@ pub(super) fn read(bytes: &[u8]) -> Result<Vec<Row>, String> {
             if count > (SITES_MAX + 10).pow(2) {
                 return Err(format!("there are more cells than {SITES_MAX} sites need, which is the limit"));
             }
-            row.cells().for_each(|cell| notation.learn(without_unit(cell).0));
+            for cell in row.cells() {
+                notation.learn(without_unit(cell).0);
+            }
         }
     }
     // R writes NA for a missing value, but as a row name it means North America.

@@ -31,7 +31,9 @@ pub(super) fn grid(mut rows: Vec<Row>) -> Result<Grid, String> {
     let mut column = 0;
     while rows.iter().any(|row| column < row.cells.len()) {
         if rows.iter().all(|row| row.cells.get(column).is_none_or(|cell| *cell == Cell::Empty)) {
-            rows.iter_mut().filter(|row| column < row.cells.len()).for_each(|row| drop(row.cells.remove(column)));
+            for row in rows.iter_mut().filter(|row| column < row.cells.len()) {
+                row.cells.remove(column);
+            }
         } else {
             column += 1;
         }
@@ -88,11 +90,13 @@ fn matrix(mut rows: Vec<Row>, header: &[&str]) -> Result<Grid, String> {
         .filter(|&column| rows.iter().all(|row| row.cells.get(column).and_then(Cell::text).is_some()));
     if let (Some(names), remarks) = (text_columns.next(), text_columns.rev().collect::<Vec<_>>()) {
         for row in &mut rows {
-            remarks.iter().for_each(|&column| drop(row.cells.remove(column)));
+            for &column in &remarks {
+                row.cells.remove(column);
+            }
             row.cells[..=names].rotate_right(1);
         }
     }
-    let numbered = has_numbered_header(&rows).then(|| rows.remove(0));
+    let numbered = if has_numbered_header(&rows) { Some(rows.remove(0)) } else { None };
     let sites = within_limit(rows.len())?;
     let width = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);
     let firsts: Vec<Cell> = rows.iter().map(|row| row.cells.first().cloned().unwrap_or(Cell::Empty)).collect();
@@ -100,7 +104,9 @@ fn matrix(mut rows: Vec<Row>, header: &[&str]) -> Result<Grid, String> {
         firsts.iter().map(|cell| cell.text().map(Into::into)).collect::<Option<_>>().unwrap_or_default();
     let is_numbered = is_sequence(&firsts) || numbered.is_some_and(|header| header.cells.ends_with(&firsts));
     if !names.is_empty() || width == sites + 1 && is_numbered {
-        rows.iter_mut().for_each(|row| drop(row.cells.remove(0)));
+        for row in &mut rows {
+            row.cells.remove(0);
+        }
     }
     let is_lower = rows.iter().zip(1..).all(|(row, width)| row.cells.len() == width);
     let mut times = Vec::new();

@@ -37,7 +37,10 @@ pub(crate) fn read(bytes: &[u8], unit: Option<Unit>) -> Result<(Latency, Vec<Str
             }
         }
     }
-    let warnings = zeros.into_iter().chain(unit.is_none().then(|| unlikely_unit(between_sites)).flatten()).collect();
+    let mut warnings = zeros;
+    if unit.is_none() {
+        warnings.extend(unlikely_unit(between_sites));
+    }
     let matrix = Arc::new(Matrix { sites: sites as u32, round_trip_us });
     let latency =
         if names.is_empty() { Latency::Matrix(matrix) } else { Latency::Sites { names: names.into(), matrix } };

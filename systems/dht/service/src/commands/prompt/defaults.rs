@@ -102,7 +102,9 @@ fn assignments(source: &str) -> BTreeMap<&str, Assignment<'_>> {
     let mut open_quote = None;
     for (line, text) in (1..).zip(source.lines()) {
         if let Some(quote) = open_quote {
-            open_quote = (!text.contains(quote)).then_some(quote);
+            if text.contains(quote) {
+                open_quote = None;
+            }
             continue;
         }
         let code = text.split('#').next().unwrap_or_default();
