@@ -1,8 +1,8 @@
 //! Reads delimited text tables, as written by hand or by spreadsheets, row by row and in bounded memory.
 //!
-//! A table is in UTF-8, in UTF-16 with a byte-order mark, or in Windows-1252. Its first lines decide the encoding and the
-//! separator for the whole file. Cells are parsed by `csv-core`, the parser inside the `csv` crate, whose own reader
-//! would not report an unclosed quote.
+//! A table is in UTF-8, in UTF-16 with a byte-order mark, or in Windows-1252. Its first lines decide the encoding and
+//! the separator for the whole file. Cells are parsed by `csv-core`, the parser inside the `csv` crate, whose own
+//! reader would not report an unclosed quote.
 //!
 //! [`decode`] and [`read_text`] read the user's other text files.
 #![warn(clippy::disallowed_methods)]

@@ -24,7 +24,8 @@ pub(crate) fn is_comment(line: &str) -> bool {
 
 /// Whether a line has no cells: it is blank, declares the separator, or is a rule or a fence of Markdown.
 pub(crate) fn is_decoration(line: &str) -> bool {
-    line.chars().all(|next| next.is_whitespace() || "-=+|:".contains(next))
+    line.trim().is_empty()
+        || line.chars().all(|next| "-=+|: \n".contains(next))
         || line.starts_with("```")
         || declared_in(line).is_some()
 }

@@ -74,6 +74,11 @@ fn rows_know_their_first_line() {
 }
 
 #[test]
+fn a_row_of_missing_values_is_not_a_rule() {
+    assert_eq!(rows(b"-\t80\n-\t-\n").unwrap(), [["-", "80"], ["-", "-"]]);
+}
+
+#[test]
 fn a_declared_separator_wins() {
     assert_eq!(rows(b"a;b,c\n").unwrap(), [["a", "b,c"]]);
     assert_eq!(rows(b"sep=,\r\na;b,c\r\n").unwrap(), [["a;b", "c"]]);
