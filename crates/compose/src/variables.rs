@@ -32,7 +32,7 @@ impl Defaults {
     /// Returns the outermost that has the variable.
     fn with(&self, name: &str) -> Option<&Self> {
         let outer = self.outer.as_ref().and_then(|outer| outer.with(name));
-        outer.or(self.values.contains_key(name).then_some(self))
+        if outer.is_none() && self.values.contains_key(name) { Some(self) } else { outer }
     }
 }
 
@@ -62,7 +62,7 @@ impl<'a> Shell<'a> {
         let known = |name: &str| self.find(outer.unwrap_or(&none), name).map(|(value, _)| value);
         let mut values = Variables::new();
         for path in env_files {
-            let (text, name) = (files::read_with_line_ends(path)?, paths.short_name(path));
+            let (text, name) = (files::read(path)?, paths.short_name(path));
             env_file::parse(&text, &name, &known, &mut values, notes).map_err(|error| error.in_file(path))?;
         }
         let files = Vec::from_iter(env_files.iter().map(|path| paths.relative(path))).join(BETWEEN_FILES);

@@ -100,7 +100,7 @@ pub(crate) fn expand(source: String, experiment: &Path, is_set: &mut IsSet) -> R
 
 fn expand_for(mut source: String, experiment: &Path, folder: &Path, is_set: &mut IsSet) -> Result<String, Problem> {
     // The evaluation accepts these characters, and the lexer does not. Their stand-ins have as many bytes.
-    let spaced = source.replace('\t', " ").replace('\u{a0}', "  ").replace('\u{feff}', "\n\n\n");
+    let spaced = source.replace('\t', " ").replace('\u{a0}', "  ");
     let lexer = Lexer::new(&spaced, &Dialect::AllOptionsInternal, CodeMap::new(String::new(), spaced.clone()));
     let tokens: Vec<(usize, Token, usize)> = lexer.map_while(Result::ok).collect();
     let is_ours = |token: &Token| matches!(token, Token::Identifier(name) if name == "compose");
@@ -115,7 +115,9 @@ fn expand_for(mut source: String, experiment: &Path, folder: &Path, is_set: &mut
         let Some((files, are_listed, end)) = arguments(&tokens[index + 1..]) else { continue };
         let beside = |file: &&str| experiment.with_file_name(file);
         let mut options = Options::default();
-        options.overrides = are_listed.then(|| files[1..].iter().map(|file| resolved(&beside(file))).collect());
+        if are_listed {
+            options.overrides = Some(files[1..].iter().map(|file| resolved(&beside(file))).collect());
+        }
         let stack = read(&beside(&files[0]), folder, &options)?;
         is_set.extend(stack.is_set);
         let hosts = literal(&stack.hosts.into());
@@ -143,5 +145,8 @@ fn arguments(tokens: &[(usize, Token, usize)]) -> Option<(Vec<&str>, bool, usize
             _ => return None,
         }
     }
-    (!files.is_empty()).then_some((files, are_listed, tokens[close].2))
+    if files.is_empty() {
+        return None;
+    }
+    Some((files, are_listed, tokens[close].2))
 }

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use rumormill_core::plan::{Fault, Plan};
 use serde_json::Value;
 
-use crate::problem::edit_distance;
 use crate::{Parameter, Program, ProgramKind};
 
 /// The placeholders that every host has, besides the experiment's parameters.
@@ -41,8 +40,16 @@ pub(crate) fn warnings(program: &Program, plan: &Plan, parameters: &[Parameter])
 fn collect_texts<'a>(value: &'a Value, texts: &mut Vec<&'a str>) {
     match value {
         Value::String(text) => texts.push(text),
-        Value::Array(items) => items.iter().for_each(|item| collect_texts(item, texts)),
-        Value::Object(fields) => fields.values().for_each(|field| collect_texts(field, texts)),
+        Value::Array(items) => {
+            for item in items {
+                collect_texts(item, texts);
+            }
+        }
+        Value::Object(fields) => {
+            for field in fields.values() {
+                collect_texts(field, texts);
+            }
+        }
         _ => {}
     }
 }
@@ -52,7 +59,7 @@ fn names_in_braces(text: &str) -> impl Iterator<Item = &str> {
     text.match_indices('{').filter(|(start, _)| !text[..*start].ends_with('$')).filter_map(|(start, _)| {
         let rest = &text[start + 1..];
         let end = rest.find(|letter: char| !letter.is_ascii_alphanumeric() && !"_-".contains(letter))?;
-        rest[end..].starts_with(['}', ':']).then(|| &rest[..end])
+        if rest[end..].starts_with(['}', ':']) { Some(&rest[..end]) } else { None }
     })
 }
 
@@ -61,6 +68,6 @@ fn is_slip(typed: &str, name: &str) -> bool {
     const LETTERS_MIN: usize = 3;
     let letters = |word: &str| BTreeSet::from_iter(word.bytes());
     let typed = typed.to_ascii_lowercase();
-    let distance = edit_distance(&typed, name);
+    let distance = strsim::levenshtein(&typed, name);
     typed.len() >= LETTERS_MIN && (distance <= 1 || distance == 2 && letters(&typed) == letters(name))
 }

@@ -1,7 +1,5 @@
 //! The flags of `rumormill maelstrom`.
 
-use std::fs::File;
-use std::io::Read;
 use std::net::{IpAddr, Ipv4Addr};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -14,7 +12,7 @@ use rumormill_programs::maelstrom::{Distribution, FaultKind, NODES_MAX, Options,
 
 use crate::{JsonArgs, history::named, serve::LabArgs};
 
-const NODES_FILE_BYTES_MAX: u64 = 1 << 20;
+const NODES_FILE_MIB_MAX: u64 = 1;
 
 /// Test a node that was written for Maelstrom
 #[derive(clap::Parser)]
@@ -269,11 +267,8 @@ impl NodeArgs {
 
 /// Reads the names in a `--nodes-file`, one from each line that is not blank.
 fn read_nodes_file(path: &Path) -> anyhow::Result<Vec<String>> {
-    let mut text = String::new();
-    let read = File::open(path).and_then(|file| file.take(NODES_FILE_BYTES_MAX + 1).read_to_string(&mut text));
-    let length = read.with_context(|| format!("--nodes-file: cannot read {}", path.display()))?;
-    ensure!(length as u64 <= NODES_FILE_BYTES_MAX, "--nodes-file: {} has more than 1 MiB", path.display());
-    let names = text.trim_start_matches('\u{feff}').lines().map(str::trim);
+    let text = rumormill_experiment::read_text(path, NODES_FILE_MIB_MAX).context("--nodes-file")?;
+    let names = text.lines().map(str::trim);
     Ok(names.filter(|name| !name.is_empty()).map(String::from).collect())
 }
 

@@ -78,7 +78,7 @@ fn a_literal_is_found_again_after_edits_and_named_when_it_is_gone() {
     std::fs::remove_file(&file).unwrap();
     let error = filled(hosts.clone(), folder.path(), &crate::variable).unwrap_err();
     assert!(error.contains("the secret A_DB_PASSWORD is stored only by its name"), "{error}");
-    let given = |name: &str| (name == "A_DB_PASSWORD").then(|| "hush-three".into());
+    let given = |name: &str| if name == "A_DB_PASSWORD" { Some("hush-three".into()) } else { None };
     assert_eq!(filled(hosts, folder.path(), &given).unwrap()[0]["environment"]["DB_PASSWORD"], "hush-three");
 }
 
@@ -121,4 +121,12 @@ fn a_value_that_looks_like_a_credential_can_still_be_a_path_or_a_number() {
     let hosts = read_with(&files, json!({})).unwrap().hosts;
     assert_eq!((hosts.len(), &hosts[0]["mounts"][0]["source"]), (2, &json!("postgres")));
     assert_eq!(hosts[0]["environment"]["P"], "{secret:DB_PASSWORD@.env}");
+}
+
+#[test]
+fn a_comment_in_another_encoding_does_not_hide_a_credential() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("app.conf");
+    std::fs::write(&path, b"# Caf\xe9\npassword = x7Kq92mfLw0p\n").unwrap();
+    assert!(rumormill_compose::Secrets::default().are_in_file(&path, true));
 }
