@@ -2,24 +2,33 @@
 
 use rumormill_sim::search::{Effect, Table};
 
-/// The faults that do not explain themselves, by the start of their text.
+/// The note for each fault whose name is not clear by itself, by the start of the fault's text.
 const FAULTS: [(&str, &str); 3] = [
     ("unplug ", "unplug: killed without its connections being closed."),
     ("power off ", "power off: loses what it has not synced."),
     ("start ", "late: by 10 s."),
 ];
 
+/// The note for each effect whose cell is not clear by itself.
 const EFFECTS: [(Effect, &str); 3] = [
     (Effect::Recovers, "Seconds count from the fault's end."),
     (Effect::Restarts, "restarts: exits by itself, and works after a restart."),
     (Effect::Unknown, "not judged: another failure ended the run first."),
 ];
 
-/// Explains what is not obvious in this table.
+/// Returns the notes for the effects and the faults that occur in this table.
 #[must_use]
 pub fn legend(table: &Table) -> Vec<&'static str> {
-    let cells = || table.rows.iter().flat_map(|row| &row.cells);
-    let effects = EFFECTS.iter().filter(|(effect, _)| cells().any(|cell| cell.effect == *effect));
-    let faults = FAULTS.iter().filter(|(start, _)| table.rows.iter().any(|row| row.fault.starts_with(start)));
-    effects.map(|(_, text)| *text).chain(faults.map(|(_, text)| *text)).collect()
+    let mut notes = Vec::new();
+    for (effect, note) in EFFECTS {
+        if table.rows.iter().flat_map(|row| &row.cells).any(|cell| cell.effect == effect) {
+            notes.push(note);
+        }
+    }
+    for (prefix, note) in FAULTS {
+        if table.rows.iter().any(|row| row.fault.starts_with(prefix)) {
+            notes.push(note);
+        }
+    }
+    notes
 }

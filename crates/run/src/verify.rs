@@ -1,4 +1,7 @@
-//! Verifies a saved failure on today's code, experiment and variables: see [`rumormill_sim::verification`].
+//! Checks whether a saved failure is fixed, on the current code, experiment and environment variables.
+//!
+//! [`rumormill_sim::verification`] has the method. It runs the failure's *neighbours*: runs with the same faults and
+//! another timing. A *doubt* is a reason why passing runs would not prove a fix, such as a check that was removed.
 
 mod today;
 
@@ -31,38 +34,46 @@ pub struct Verified {
 }
 
 impl Verified {
-    /// `save` gets the run that fails, unless that is the saved run itself.
+    /// Describes a verdict. If a run fails and is not the saved run itself, it is passed to `save`.
     fn of(
         verification: Verification,
         save: impl FnOnce(&Counterexample) -> Result<Option<PathBuf>, Problem>,
     ) -> Result<Self, Problem> {
-        let mut verified = Self { text: verification.to_string(), verification, screen: Vec::new(), neighbour: None };
-        let Verification { counterexample: Some(found), runs, has_new_faults, .. } = &verified.verification else {
+        let mut verified = Self::from_verdict(verification);
+        let Some(found) = &verified.verification.counterexample else {
             return Ok(verified);
         };
         let violation = found.report.violations.first().map(crate::checks::recorded);
         verified.screen = screen(&found.story, violation.as_ref(), found.report.failure.as_deref(), "");
-        if *runs > 0 || *has_new_faults {
+        let is_another_run = verified.verification.runs > 0 || verified.verification.has_new_faults;
+        if is_another_run {
             verified.neighbour = save(found)?;
         }
         Ok(verified)
     }
 
-    fn doubting(doubt: String) -> Self {
+    /// Returns the verdict "cannot tell" for a failure that could not be run, with `doubt` as the reason.
+    fn cannot_tell(doubt: String) -> Self {
         let mut verification = Verification::default();
         verification.withdraw(doubt);
+        Self::from_verdict(verification)
+    }
+
+    fn from_verdict(verification: Verification) -> Self {
         Self { text: verification.to_string(), verification, screen: Vec::new(), neighbour: None }
     }
 }
 
 /// What to verify, and how.
 struct Task<'a> {
-    /// The user's own options. It names the failure's file.
+    /// The user's options. Their `experiment` is the path of the failure's file.
     order: Order,
+    /// The failure, as the experiment that was saved.
     failure: Experiment,
-    /// Release 0.1.0 has saved only the experiment file.
+    /// The failure's JSON file. A failure of release 0.1.0 has none.
     case: Option<Case>,
     goal: &'a Goal<'a>,
+    /// Where to save another run that fails.
     folder: Option<&'a Path>,
 }
 
@@ -71,42 +82,56 @@ impl Workbench {
     /// [opened](Workbench::open), and has the threads of that search. Another run that fails is saved in `folder`.
     ///
     /// # Errors
-    /// When the file is no saved failure, or cannot be run.
+    /// When the file is not a saved failure, or cannot be run.
     pub fn verify(&self, mut order: Order, goal: &Goal<'_>, folder: Option<&Path>) -> Result<Verified, Problems> {
-        let mut failure = self.gallery.find(&order.experiment)?;
-        if !failure.is_saved_run() {
-            let problem = Problem::new("it is no saved failure").next("pass a file that `rumormill explore` has saved");
+        let opened = self.gallery.find(&order.experiment)?;
+        if !opened.is_saved_run() {
+            let problem = Problem::new("this file is not a saved failure")
+                .next("pass one of the files that `rumormill explore` writes to failures/");
             return Err(problem.in_file(&order.experiment).into());
         }
-        order.seed = failure.seed().unwrap_or(order.seed);
-        let [json, star] = ["json", "star"].map(|ending| Path::new(&order.experiment).with_extension(ending));
-        let case = json.exists().then(|| Case::read(&json)).transpose();
-        let case = case.map_err(|why| Problem::new(why).in_file(json.to_string_lossy()))?;
-        if let Ok(twin) = self.gallery.find(&star.to_string_lossy())
-            && order.experiment.ends_with(".json")
-            && twin.is_saved_run()
-            && (own_projects::is_in_current_project(&star) || twin.program().is_some() && own_projects::is_own(&twin))
-        {
-            failure = twin;
-        }
+        order.seed = opened.seed().unwrap_or(order.seed);
+        let case = read_case(&order.experiment)?;
+        let failure = self.trusted_experiment_beside(&order.experiment).unwrap_or(opened);
         let task = Task { order, failure, case, goal, folder };
-        match FoundBy::of(&task.failure) {
-            Some(found_by) if today::exists(&found_by, &self.gallery) => self.verify_today(&task, &found_by),
-            Some(FoundBy { experiment, .. }) => {
-                let doubt = format!("{experiment} is gone, so only its saved copy was judged; search again");
-                self.verify_as_saved(&task, Some(doubt))
-            }
-            None => self.verify_as_saved(&task, today::change_of_hosts(&task.failure, &self.gallery)),
+
+        let Some(found_by) = FoundBy::of(&task.failure) else {
+            return self.verify_as_saved(&task, today::change_of_hosts(&task.failure, &self.gallery));
+        };
+        if !today::exists(&found_by, &self.gallery) {
+            let doubt = format!(
+                "{} is gone, so only the copy in the failure's file was run; search again",
+                found_by.experiment
+            );
+            return self.verify_as_saved(&task, Some(doubt));
         }
+        self.verify_today(&task, &found_by)
     }
 
-    /// Verifies a failure whose experiment is unknown, such as that of a Rust test, with the settings that it has saved.
+    /// Returns the `.star` file that was saved with a `.json` file. An experiment file can name any program, so it
+    /// must be in the current project, or be one that this user has saved or run.
+    fn trusted_experiment_beside(&self, json_file: &str) -> Option<Experiment> {
+        if !json_file.ends_with(".json") {
+            return None;
+        }
+        let path = Path::new(json_file).with_extension("star");
+        let experiment = self.gallery.find(&path.to_string_lossy()).ok()?;
+        if !experiment.is_saved_run() {
+            return None;
+        }
+        let is_trusted = own_projects::is_in_current_project(&path)
+            || (experiment.program().is_some() && own_projects::is_own(&experiment));
+        if is_trusted { Some(experiment) } else { None }
+    }
+
+    /// Verifies a failure with its saved settings, because its experiment is unknown, as that of a Rust test is.
     fn verify_as_saved(&self, task: &Task<'_>, doubt: Option<String>) -> Result<Verified, Problems> {
         let Task { order, case, goal, folder, .. } = task;
         let resolved = self.resolve(Order { threads: 1, ..order.clone() })?;
         let protocol = self.protocol_of(&resolved.experiment)?;
         let subject = protocol.subject(&resolved.checks(&protocol.properties())?);
-        let subject = subject.ok_or_else(|| Problem::new("its protocol cannot be explored"))?;
+        let subject = subject
+            .ok_or_else(|| Problem::new("the failure's protocol does not support searches, which verify needs"))?;
         let settings = resolved.settings();
         let search = Search::around(subject, case.as_ref(), &settings).threads(order.threads);
         let verification = search.verify(case.as_ref(), Some(&settings), goal);
@@ -115,13 +140,29 @@ impl Workbench {
             verification.withdraw(doubt.clone());
         }
         let mut verified = Verified::of(verification, |found| {
+            let Some(folder) = folder else { return Ok(None) };
             let ends = &ending_of(&found.report);
             let run = Run { json: &found.json, ends, explanation: &found.explanation, is_unshrunk: false };
-            folder.map(|folder| save(&resolved, protocol.program(), &run, None, folder)).transpose()
+            save(&resolved, protocol.program(), &run, None, folder).map(Some)
         })?;
-        if let Some(doubt) = doubt.filter(|_| verified.verification.doubt.is_none()) {
+        // The verdict "still fails" stands in spite of a doubt, which its sentence then lacks.
+        if let Some(doubt) = doubt
+            && verified.verification.doubt.is_none()
+        {
             verified.text += &format!(", but {doubt}");
         }
         Ok(verified)
+    }
+}
+
+/// Reads the JSON file of the failure in `file`, if it has one.
+fn read_case(file: &str) -> Result<Option<Case>, Problem> {
+    let path = Path::new(file).with_extension("json");
+    if !path.exists() {
+        return Ok(None);
+    }
+    match Case::read(&path) {
+        Ok(case) => Ok(Some(case)),
+        Err(why) => Err(Problem::new(why).in_file(path.to_string_lossy())),
     }
 }

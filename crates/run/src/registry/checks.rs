@@ -27,19 +27,28 @@ pub struct Checked<'a> {
 }
 
 /// Appends the built-in properties to a protocol's own. If names collide, the protocol's property wins.
-pub(crate) fn all<P: Simulate>(mut all: Vec<Property<P>>) -> Vec<Property<P>> {
-    let general = general().into_iter().filter(|one| all.iter().all(|own: &Property<P>| own.name != one.name));
-    let general: Vec<Property<P>> = general.collect();
-    all.extend(general);
-    all
+pub(crate) fn all<P: Simulate>(mut properties: Vec<Property<P>>) -> Vec<Property<P>> {
+    let own_names: Vec<&str> = properties.iter().map(|property| property.name).collect();
+    for built_in in general::<P>() {
+        if !own_names.contains(&built_in.name) {
+            properties.push(built_in);
+        }
+    }
+    properties
 }
 
-pub(crate) fn lines<P: Simulate>(all: Vec<Property<P>>) -> Vec<PropertyLine> {
-    all.into_iter().map(|one| PropertyLine { name: one.name, about: one.about, of: one.rule.name() }).collect()
+/// Describes properties for display.
+pub(crate) fn lines<P: Simulate>(properties: Vec<Property<P>>) -> Vec<PropertyLine> {
+    let mut lines = Vec::new();
+    for property in properties {
+        lines.push(PropertyLine { name: property.name, about: property.about, of: property.rule.name() });
+    }
+    lines
 }
 
-pub(crate) fn chosen<P: Simulate>(mut all: Vec<Property<P>>, names: &[String]) -> Vec<Property<P>> {
-    let known: Vec<&str> = all.iter().map(|one| one.name).collect();
-    all.retain(|one| names.iter().any(|name| select(name, &known) == Some(one.name)));
-    all
+/// Keeps the properties that `names` selects.
+pub(crate) fn chosen<P: Simulate>(mut properties: Vec<Property<P>>, names: &[String]) -> Vec<Property<P>> {
+    let known: Vec<&str> = properties.iter().map(|property| property.name).collect();
+    properties.retain(|property| names.iter().any(|name| select(name, &known) == Some(property.name)));
+    properties
 }

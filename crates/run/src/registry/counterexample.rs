@@ -1,16 +1,23 @@
 //! Opens a saved counterexample as an experiment, and finds its protocol.
 //!
-//! The protocol of a saved `.json` file is the first of these: the registered Rust type in its field `protocol`; the
-//! test in its field `test`, built with default features; the protocol of the `.star` file with the same name; the
-//! protocol or experiment that `protocol` names, or else the file's name before `-seed-`; the only known protocol that
-//! has the violated property and accepts the parameters. The last two also look in `../experiments`.
+//! The protocol of a saved `.json` file is the first of these that exists:
 //!
-//! Such a file is data, and may be anybody's. So it starts only the programs of the current project, or the user's own.
+//! 1. the registered Rust type in its field `protocol`;
+//! 2. the test in its field `test`, built with default features;
+//! 3. the protocol of the `.star` file with the same name;
+//! 4. the protocol or experiment that `protocol` names, or else the file's name before `-seed-`;
+//! 5. the only known protocol that has the violated property and accepts the parameters.
+//!
+//! The last two also look in `../experiments`.
+//!
+//! A counterexample is data that anybody may have written. So it can start only the programs of the current project, or
+//! those that the user has run before.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use rumormill_core::Parameters;
 use rumormill_experiment::{Experiment, Gallery, Problem, Program, ProgramKind, Setup, Stop, read_text};
 use rumormill_sim::search::{CargoTest, Case};
 use rumormill_sim::{Settings, StopRule};
@@ -23,7 +30,10 @@ use crate::saved::SAVED_BY;
 const MIB_MAX: u64 = 64;
 
 /// A protocol and its name.
-type Named = (String, Arc<dyn Runnable>);
+struct NamedProtocol {
+    name: String,
+    protocol: Arc<dyn Runnable>,
+}
 
 impl Workbench {
     /// If `name` is the path of an experiment, a Python protocol or a saved counterexample, adds it to the gallery.
@@ -44,6 +54,7 @@ impl Workbench {
         Ok(self)
     }
 
+    /// Reads a counterexample as an experiment, along with the setup of its run.
     fn read_saved(&self, path: &Path) -> Result<(Experiment, Setup), Problem> {
         let case = Case::parse(&read_text(path, MIB_MAX)?).map_err(Problem::new)?;
         case.settings().validate().map_err(|error| Problem::new(error.to_string()))?;
@@ -51,14 +62,18 @@ impl Workbench {
         if parameters.peers() != Ok(peers) {
             return Err(Problem::field("peers", format!("{peers} differs from the parameter of this name")));
         }
-        let (name, protocol) = self.protocol_of_case(&case, &path.canonicalize().unwrap_or_else(|_| path.into()))?;
+        let canonical_path = path.canonicalize().unwrap_or_else(|_| path.into());
+        let NamedProtocol { name, protocol } = self.protocol_of_case(&case, &canonical_path)?;
         if !has_property(&case, &*protocol) {
             let property = case.property().unwrap_or_default();
             return Err(Problem::new(format!("it violated {property}, which is not a property of {name}")));
         }
         protocol.check(&parameters).map_err(|error| Problem::new(format!("{name} rejects its parameters: {error}")))?;
         let all: Vec<String> = protocol.properties().iter().map(|property| property.name.into()).collect();
-        let check = protocol.subject(&all).map_or(all, |subject| case.checks(&subject));
+        let check = match protocol.subject(&all) {
+            Some(subject) => case.checks(&subject),
+            None => all,
+        };
         let stop = Stop { targets_met: stop == StopRule::TargetsMet, time_limit };
         let setup = Setup { parameters, peers, topology, plan, stop, totals: BTreeMap::new() };
         let mut experiment = Experiment::of_saved(path, &name, protocol.program(), check, seed, &setup)?;
@@ -69,38 +84,45 @@ impl Workbench {
     }
 
     /// Returns the protocol of a saved counterexample. `file` is the counterexample's canonical path.
-    fn protocol_of_case(&self, case: &Case, file: &Path) -> Result<Named, Problem> {
-        let is_its_type = |protocol: &dyn Runnable| protocol.subject(&[]).is_some_and(|it| case.names_type_of(&it));
-        let twin = file.with_extension("star");
-        if let Some(linked) = self.linked().find(|(_, it)| is_its_type(&**it) && has_property(case, &**it)) {
-            Ok(linked)
-        } else if let Some(test) = &case.test {
-            self.serve_from_test(case, test)
-        } else if twin.is_file() {
-            let experiment = self.gallery.find(&twin.to_string_lossy())?;
-            if !own_projects::is_own(&experiment) {
-                let what = format!("its program is named by {}, which is outside the current project", twin.display());
-                return Err(
-                    Problem::new(what).next("run this in that project's folder, or run that file if you trust it")
-                );
+    fn protocol_of_case(&self, case: &Case, file: &Path) -> Result<NamedProtocol, Problem> {
+        for linked in self.linked_protocols() {
+            let has_its_type = linked.protocol.subject(&[]).is_some_and(|subject| case.names_type_of(&subject));
+            if has_its_type && has_property(case, &*linked.protocol) {
+                return Ok(linked);
             }
-            self.protocol_with_name(&experiment)
-        } else {
-            self.search_protocol(case, file)
         }
+        if let Some(test) = &case.test {
+            return self.serve_from_test(case, test);
+        }
+        let experiment_file = file.with_extension("star");
+        if !experiment_file.is_file() {
+            return self.search_protocol(case, file);
+        }
+        let experiment = self.gallery.find(&experiment_file.to_string_lossy())?;
+        if !own_projects::is_own(&experiment) {
+            let message =
+                format!("its program is named by {}, which is outside the current project", experiment_file.display());
+            return Err(
+                Problem::new(message).next("run this in that project's folder, or run that file if you trust it")
+            );
+        }
+        self.named_protocol_of(&experiment)
     }
 
-    fn linked(&self) -> impl Iterator<Item = Named> {
-        self.registry.protocols.iter().map(|(name, protocol)| (name.to_string(), Arc::clone(protocol)))
+    /// Returns the Rust protocols that are linked into this executable.
+    fn linked_protocols(&self) -> impl Iterator<Item = NamedProtocol> {
+        let protocols = self.registry.protocols.iter();
+        protocols.map(|(name, protocol)| NamedProtocol { name: name.to_string(), protocol: Arc::clone(protocol) })
     }
 
-    fn protocol_with_name(&self, experiment: &Experiment) -> Result<Named, Problem> {
-        Ok((experiment.protocol.clone(), self.registry.protocol_of(experiment)?))
+    fn named_protocol_of(&self, experiment: &Experiment) -> Result<NamedProtocol, Problem> {
+        Ok(NamedProtocol { name: experiment.protocol.clone(), protocol: self.registry.protocol_of(experiment)? })
     }
 
     /// Reruns the Cargo test that saved the counterexample. The test then serves its protocol as a lock-step child.
-    fn serve_from_test(&self, case: &Case, test: &CargoTest) -> Result<Named, Problem> {
-        let (command, package) = (test.command(case).map_err(Problem::new)?, &test.package);
+    fn serve_from_test(&self, case: &Case, test: &CargoTest) -> Result<NamedProtocol, Problem> {
+        let command = test.command(case).map_err(Problem::new)?;
+        let package = &test.package;
         let here = std::env::current_dir().unwrap_or_default();
         // Cargo runs build scripts, so neither the file's place nor the folder that it names may choose the crate.
         let advice = match &test.folder {
@@ -120,62 +142,123 @@ impl Workbench {
                 test.name
             ))
         })?;
-        Ok((name.clone(), protocol))
+        Ok(NamedProtocol { name: name.clone(), protocol })
     }
 
-    /// Finds the protocol that the counterexample or its file name refers to. Failing that, looks for a unique protocol
-    /// that has the violated property and accepts the parameters, preferring one whose experiment declares them all.
-    fn search_protocol(&self, case: &Case, file: &Path) -> Result<Named, Problem> {
+    /// Looks for a counterexample's protocol among the known ones: by name, and then by what fits.
+    fn search_protocol(&self, case: &Case, file: &Path) -> Result<NamedProtocol, Problem> {
         // In a project, the `experiments` folder is next to `failures`.
         let mut gallery = self.gallery.clone();
         if own_projects::is_in_current_project(file) {
             gallery = gallery.with_folder(file.with_file_name("../experiments"));
         }
         let experiments: Vec<_> = gallery.entries().into_iter().filter_map(|entry| entry.experiment.ok()).collect();
-        let (stem, parameters) = (file.file_stem().unwrap_or_default().to_string_lossy(), case.settings().parameters);
-        let name = case.protocol.as_deref().or(stem.split("-seed-").next()).unwrap_or_default();
-        let fits = |(_, protocol): &Named| has_property(case, &**protocol) && protocol.check(&parameters).is_ok();
-        let programs = experiments.iter().filter(|it| it.program().is_some_and(|it| it.kind != ProgramKind::Reporter));
+        if let Some(named) = self.protocol_by_name(case, file, &experiments)? {
+            return Ok(named);
+        }
+        let mut candidates = self.fitting_protocols(case, &experiments);
+        if candidates.len() > 1 {
+            let names = candidates.into_keys().collect::<Vec<_>>().join(", ");
+            let problem = Problem::new(format!("it fits several protocols: {names}"));
+            return Err(problem.next(r#"set "protocol" in the file"#));
+        }
+        match candidates.pop_first() {
+            Some((name, protocol)) => Ok(NamedProtocol { name, protocol }),
+            None => Err(no_protocol_found(case)),
+        }
+    }
 
-        let named =
-            programs.clone().filter(|it| it.protocol == name).chain(experiments.iter().filter(|it| it.name == name));
-        let named = named.map(|it| self.protocol_with_name(it)).chain(self.linked().filter(|it| it.0 == name).map(Ok));
-        for found in named {
-            if case.protocol.is_some() || found.as_ref().map_or(true, fits) {
-                return found;
+    /// Returns the protocol that a counterexample names. If it names none, the start of its file's name is tried. That
+    /// is only a guess, so the protocol must then fit.
+    fn protocol_by_name(
+        &self,
+        case: &Case,
+        file: &Path,
+        experiments: &[Experiment],
+    ) -> Result<Option<NamedProtocol>, Problem> {
+        let stem = file.file_stem().unwrap_or_default().to_string_lossy();
+        let name = case.protocol.as_deref().or(stem.split("-seed-").next()).unwrap_or_default();
+        let is_guess = case.protocol.is_none();
+        let parameters = case.settings().parameters;
+
+        let by_program =
+            experiments.iter().filter(|experiment| experiment.protocol == name && has_simulated_program(experiment));
+        let by_experiment = experiments.iter().filter(|experiment| experiment.name == name);
+        for experiment in by_program.chain(by_experiment) {
+            let named = self.named_protocol_of(experiment)?;
+            if !is_guess || fits(case, &parameters, &*named.protocol) {
+                return Ok(Some(named));
             }
         }
-        // Try the linked-in protocols only if the file names no protocol (a named one was tried above) but does name a
-        // property, without which too many would match.
-        let linked = self.linked().filter(|_| case.protocol.is_none() && case.property().is_some());
-        let may_be_program = case.protocol.as_ref().is_none_or(|name| name.contains("::"));
-        let programs = programs.filter(|_| may_be_program).filter_map(|it| self.protocol_with_name(it).ok());
-        let mut found: BTreeMap<_, _> = linked.chain(programs).filter(fits).collect();
-        let declares_all = |it: &&Experiment| parameters.0.keys().all(|name| it.parameter(name).is_some());
-        let is_likely = |name: &String| experiments.iter().filter(declares_all).any(|it| it.protocol == *name);
-        if found.keys().any(is_likely) {
-            found.retain(|name, _| is_likely(name));
+        for linked in self.linked_protocols() {
+            if linked.name == name && (!is_guess || fits(case, &parameters, &*linked.protocol)) {
+                return Ok(Some(linked));
+            }
         }
-        if found.len() > 1 {
-            let names = found.into_keys().collect::<Vec<_>>().join(", ");
-            return Err(
-                Problem::new(format!("it fits several protocols: {names}")).next(r#"set "protocol" in the file"#)
-            );
+        Ok(None)
+    }
+
+    /// Returns the protocols that [fit](fits) a counterexample, by name. If some have an experiment that declares all
+    /// of its parameters, only those are returned.
+    fn fitting_protocols(&self, case: &Case, experiments: &[Experiment]) -> BTreeMap<String, Arc<dyn Runnable>> {
+        let parameters = case.settings().parameters;
+        let mut candidates = BTreeMap::new();
+        // A linked protocol that the file names has been tried already. And without a property, too many would fit.
+        if case.protocol.is_none() && case.property().is_some() {
+            for linked in self.linked_protocols() {
+                if fits(case, &parameters, &*linked.protocol) {
+                    candidates.insert(linked.name, linked.protocol);
+                }
+            }
         }
-        found.pop_first().ok_or_else(|| {
-            let message = match (&case.protocol, case.property()) {
-                (Some(name), _) => format!("its protocol {name} was not found"),
-                (_, Some(name)) => format!("no known protocol has the property {name} and accepts its parameters"),
-                _ => "it does not name its protocol".into(),
-            };
-            Problem::new(message).next(
-                "pass --experiments DIR with the folder of its experiment, set \"protocol\" in the file, or call \
-                 testing::replay on it in a test, which prints a command",
-            )
-        })
+        // A Rust type that is not linked in may be served by an experiment's program.
+        if case.protocol.as_ref().is_none_or(|name| name.contains("::")) {
+            for experiment in experiments {
+                if has_simulated_program(experiment)
+                    && let Ok(named) = self.named_protocol_of(experiment)
+                    && fits(case, &parameters, &*named.protocol)
+                {
+                    candidates.insert(named.name, named.protocol);
+                }
+            }
+        }
+        let mut preferred = Vec::new();
+        for experiment in experiments {
+            let declares_all = parameters.0.keys().all(|name| experiment.parameter(name).is_some());
+            if declares_all && candidates.contains_key(&experiment.protocol) {
+                preferred.push(&experiment.protocol);
+            }
+        }
+        if !preferred.is_empty() {
+            candidates.retain(|name, _| preferred.contains(&name));
+        }
+        candidates
     }
 }
 
+fn no_protocol_found(case: &Case) -> Problem {
+    let message = match (&case.protocol, case.property()) {
+        (Some(name), _) => format!("its protocol {name} was not found"),
+        (None, Some(name)) => format!("no known protocol has the property {name} and accepts its parameters"),
+        (None, None) => "it does not name its protocol".into(),
+    };
+    Problem::new(message).next(
+        "pass --experiments DIR with the folder of its experiment, set \"protocol\" in the file, or call \
+         testing::replay on it in a test, which prints a command",
+    )
+}
+
+/// Whether an experiment names a program that can run in the simulator.
+fn has_simulated_program(experiment: &Experiment) -> bool {
+    experiment.program().is_some_and(|program| program.kind != ProgramKind::Reporter)
+}
+
+/// Whether a protocol has a counterexample's property, and accepts its parameters.
+fn fits(case: &Case, parameters: &Parameters, protocol: &dyn Runnable) -> bool {
+    has_property(case, protocol) && protocol.check(parameters).is_ok()
+}
+
+/// Whether a protocol has the property that a counterexample has violated, if that has violated any.
 fn has_property(case: &Case, protocol: &dyn Runnable) -> bool {
     case.property().is_none_or(|name| protocol.properties().iter().any(|property| property.name == name))
 }

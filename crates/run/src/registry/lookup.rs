@@ -32,16 +32,24 @@ impl Registry {
         found.map_err(|problem| problem.in_file(experiment.file()))
     }
 
+    /// Loads a program, and reports the warnings that it did not have when it was last loaded.
     pub(super) fn load(&self, program: Program) -> Found {
         let mut program = crate::cluster::localized(program);
-        program.arguments.extend(self.mutant.as_deref().map(|name| (MUTANT.into(), name.into())));
-        self.programs.lock().unwrap_or_else(PoisonError::into_inner).insert(program.name.clone(), program.clone());
+        if let Some(mutant) = &self.mutant {
+            program.arguments.insert(MUTANT.into(), mutant.as_str().into());
+        }
         let name = program.name.clone();
-        let protocol = program::load(program, self.snapshot_memory, self.note).map_err(Problem::new)?;
+        self.programs.lock().unwrap_or_else(PoisonError::into_inner).insert(name.clone(), program.clone());
+        let protocol = program::load(program, self.snapshot_memory, self.note)?;
+
         let mut warnings = self.warnings.lock().unwrap_or_else(PoisonError::into_inner);
         let reported = warnings.insert(name, protocol.warnings().into()).unwrap_or_default();
-        for warning in protocol.warnings().iter().filter(|warning| !reported.contains(warning)) {
-            self.warn.iter().for_each(|warn| warn(warning));
+        if let Some(warn) = self.warn {
+            for warning in protocol.warnings() {
+                if !reported.contains(warning) {
+                    warn(warning);
+                }
+            }
         }
         Ok(protocol)
     }
@@ -53,12 +61,16 @@ impl Registry {
         warnings.get(&experiment.protocol).cloned().unwrap_or_default()
     }
 
+    /// Returns a linked-in protocol. The error suggests a similar name, or else gives `advice`.
     fn named(&self, name: &str, advice: String) -> Found {
-        self.get(name).cloned().ok_or_else(|| {
-            let advice =
-                did_you_mean(name, self.names()).map_or(advice, |suggestion| format!("did you mean {suggestion}?"));
-            Problem::new(format!("this program has no protocol \"{name}\"")).next(advice)
-        })
+        if let Some(protocol) = self.get(name) {
+            return Ok(Arc::clone(protocol));
+        }
+        let advice = match did_you_mean(name, self.names()) {
+            Some(suggestion) => format!("did you mean {suggestion}?"),
+            None => advice,
+        };
+        Err(Problem::new(format!("this program has no protocol \"{name}\"")).next(advice))
     }
 }
 
@@ -94,6 +106,7 @@ impl Workbench {
         }
     }
 
+    /// Returns a trusted definition of the program that an untrusted `source` names, or `None` if that names none.
     fn find_program(&self, experiment: &str, protocol: &str, source: &str) -> Result<Option<Program>, Problem> {
         if !Program::is_named_by(source) {
             return Ok(None);
@@ -101,17 +114,23 @@ impl Workbench {
         if let Some(program) = own_projects::program_with(experiment, source) {
             return Ok(Some(program));
         }
+        // The experiment of the same name comes first.
         let mut entries = self.gallery.entries();
         entries.sort_by_key(|entry| entry.name != experiment);
-        let files =
-            entries.into_iter().filter_map(|entry| entry.experiment.ok()).filter(|file| file.protocol == protocol);
-        let loaded = self.registry.programs.lock().unwrap_or_else(PoisonError::into_inner).get(protocol).cloned();
-        let programs = files.filter_map(|file| file.program());
-        programs.chain(loaded).next().map(Some).ok_or_else(|| {
-            Problem::new(format!(
-                "no known experiment file names the program {protocol}, and a recorded run cannot start one"
-            ))
-            .next("pass --experiments DIR with the folder of its experiment, or with the file that was run")
-        })
+        for entry in entries {
+            if let Ok(local) = entry.experiment
+                && local.protocol == protocol
+                && let Some(program) = local.program()
+            {
+                return Ok(Some(program));
+            }
+        }
+        if let Some(loaded) = self.registry.programs.lock().unwrap_or_else(PoisonError::into_inner).get(protocol) {
+            return Ok(Some(loaded.clone()));
+        }
+        let message =
+            format!("no known experiment file names the program {protocol}, and a recorded run cannot start one");
+        Err(Problem::new(message)
+            .next("pass --experiments DIR with the folder of its experiment, or with the file that was run"))
     }
 }

@@ -48,12 +48,12 @@ pub struct Registry {
     programs: Arc<Mutex<BTreeMap<String, Program>>>,
     /// The callback for warnings from external programs.
     warn: Option<fn(&str)>,
-    /// Those that each program had when it was last loaded.
+    /// The warnings that each program had when it was last loaded.
     warnings: Arc<Mutex<BTreeMap<String, Vec<String>>>>,
     /// The callback for what a long search has to say before its end.
     pub(crate) note: Option<fn(&str)>,
     snapshot_memory: Option<u64>,
-    /// The sync or the lock that all servers lack.
+    /// The `fsync` or file lock that the kernel of every server ignores, in a mutation test.
     mutant: Option<String>,
     /// The folder in which searches keep their corpus.
     pub(crate) corpus: Option<std::path::PathBuf>,
@@ -78,7 +78,11 @@ impl Registry {
     /// Returns a registry with the [`Protocols`] of every linked-in system.
     #[must_use]
     pub fn new() -> Self {
-        inventory::iter::<Protocols>().fold(Self::empty(), |registry, protocols| (protocols.0)(registry))
+        let mut registry = Self::empty();
+        for Protocols(register) in inventory::iter::<Protocols>() {
+            registry = register(registry);
+        }
+        registry
     }
 
     /// Registers a protocol under the name that experiments use for it, replacing any protocol of that name. The
@@ -149,10 +153,13 @@ impl Registry {
     pub fn peer(&self) -> Result<(), PeerProcessError> {
         let assignment = Assignment::read(std::io::stdin().lock())?;
         if let Some(program) = program::of_assignment(&assignment) {
-            return Ok(program::load(program, None, None).map_err(PeerProcessError::Program)?.peer(assignment)?);
+            let protocol =
+                program::load(program, None, None).map_err(|error| PeerProcessError::Program(error.to_string()))?;
+            return Ok(protocol.peer(assignment)?);
         }
-        let protocol = self.get(&assignment.protocol);
-        let protocol = protocol.ok_or_else(|| PeerProcessError::Protocol { name: assignment.protocol.clone() })?;
+        let Some(protocol) = self.get(&assignment.protocol) else {
+            return Err(PeerProcessError::Protocol { name: assignment.protocol });
+        };
         Ok(protocol.peer(assignment)?)
     }
 
@@ -198,7 +205,7 @@ pub trait Runnable: Send + Sync {
         Vec::new()
     }
 
-    /// Names the one that its servers lack, if they are a mutant.
+    /// Names the sync or lock that its servers lack, if they are a mutant.
     fn mutant(&self) -> Option<String> {
         None
     }
@@ -234,7 +241,7 @@ pub trait Runnable: Send + Sync {
     /// Answers a question about a host of the run with these settings, which `checks` these properties.
     ///
     /// # Errors
-    /// When the peers are no whole programs, or the question has no answer.
+    /// When the peers are not whole programs, or the question has no answer.
     fn inquire(&self, settings: Settings, checks: &[String], inquiry: Inquiry) -> Result<Answer, String> {
         let _ = (settings, checks, inquiry);
         Err("only servers(..) and Maelstrom nodes can be debugged like this; open other runs in the lab".into())
@@ -382,6 +389,7 @@ pub enum SimulateError {
 
 type NewRewinder = fn(Settings) -> Result<Box<dyn Rewind>, SimulateError>;
 
+/// A protocol that is a linked-in Rust type.
 struct Entry<P: Simulate> {
     name: &'static str,
     /// Creates an unrecorded, unchecked simulation on either the type-erased or the monomorphized engine.

@@ -1,8 +1,11 @@
-//! Remembers, in the user's cache, the Compose files and the saved failures that this user's own commands have run or saved.
+//! Remembers, in the user's cache, the Compose files and the saved failures that this user's own commands have run or
+//! saved.
 //!
-//! Options and variables shape the experiment of a Compose file, and a failure can lie anywhere. So no local file shows
-//! that a recorded run's copy is the user's own. A copy that is remembered here is.
+//! A recorded run has a copy of its experiment's source, which is untrusted. Usually a local experiment file vouches
+//! for its program. But the source of a Compose file depends on options and variables, and a failure can lie in any
+//! folder. Such a source is trusted if it is remembered here.
 
+use std::io;
 use std::path::{Path, PathBuf};
 
 use rumormill_core::coverage::hash;
@@ -10,34 +13,60 @@ use rumormill_experiment::{Experiment, Program};
 use rumormill_fs::project_around;
 use rumormill_images::Cache;
 
-/// Returns where a source is remembered. Two copies of a project can have the same, so the first place depends on the
-/// working directory. The second has the last copy, for a report that was downloaded to another folder.
-fn places_of(source: &str) -> Option<[PathBuf; 2]> {
-    let folder = Cache::of_user().ok()?.folder().with_file_name("projects");
-    let keys = [hash(&(std::env::current_dir().ok()?, source)), hash(source)];
-    Some(keys.map(|key| folder.join(format!("{key:016x}"))))
+/// The cache files in which one source is remembered. Each holds the experiment's path and its source, as JSON.
+struct CacheFiles {
+    /// The file for the working directory. Two copies of a project can have the same source.
+    for_this_folder: PathBuf,
+    /// The file for the latest copy in any folder. It serves a report that was downloaded to another folder.
+    for_any_folder: PathBuf,
 }
 
-/// If this fails, the experiment of a recorded run is only looked for among the local files.
-pub(crate) fn remember(experiment: &Experiment) -> Option<()> {
-    let is_failure = experiment.is_saved_run() && Program::is_named_by(&experiment.source);
-    let file =
-        std::path::absolute(experiment.path.as_ref().filter(|_| is_failure || experiment.is_compose_file())?).ok()?;
-    let entry = serde_json::to_vec(&(file, &*experiment.source)).ok()?;
-    for place in places_of(&experiment.source_without_secrets())?.iter().take(if is_failure { 2 } else { 1 }) {
-        if std::fs::read(place).ok().as_ref() != Some(&entry) {
-            std::fs::create_dir_all(place.parent()?).ok()?;
-            rumormill_fs::replace(place, &entry).ok()?;
-        }
+impl CacheFiles {
+    fn of(source: &str) -> Option<Self> {
+        let folder = Cache::of_user().ok()?.folder().with_file_name("projects");
+        let working_folder = std::env::current_dir().ok()?;
+        Some(Self {
+            for_this_folder: folder.join(format!("{:016x}", hash(&(working_folder, source)))),
+            for_any_folder: folder.join(format!("{:016x}", hash(source))),
+        })
     }
-    Some(())
 }
 
-/// Returns the experiments that have had this source, as a recorded run has it.
+/// Remembers an experiment as the user's own, if it is a Compose file or a saved failure with a program. Errors are
+/// ignored: the program of a recorded run is then looked for only among the local files.
+pub(crate) fn remember(experiment: &Experiment) {
+    let is_failure = experiment.is_saved_run() && Program::is_named_by(&experiment.source);
+    if (is_failure || experiment.is_compose_file())
+        && let Some(path) = &experiment.path
+    {
+        _ = write_entries(experiment, path, is_failure);
+    }
+}
+
+fn write_entries(experiment: &Experiment, path: &Path, is_failure: bool) -> io::Result<()> {
+    let entry = serde_json::to_vec(&(std::path::absolute(path)?, &*experiment.source))?;
+    let Some(files) = CacheFiles::of(&experiment.source_without_secrets()) else { return Ok(()) };
+    write_if_changed(&files.for_this_folder, &entry)?;
+    if is_failure {
+        write_if_changed(&files.for_any_folder, &entry)?;
+    }
+    Ok(())
+}
+
+fn write_if_changed(file: &Path, contents: &[u8]) -> io::Result<()> {
+    if std::fs::read(file).is_ok_and(|old| old == contents) {
+        return Ok(());
+    }
+    std::fs::create_dir_all(rumormill_fs::parent(file))?;
+    rumormill_fs::replace(file, contents)
+}
+
+/// Returns the remembered experiments that have this source. As in a recorded run, `source` has no secrets.
 fn experiments_with(name: &str, source: &str) -> Vec<Experiment> {
+    let Some(files) = CacheFiles::of(source) else { return Vec::new() };
     let mut experiments = Vec::new();
-    for place in places_of(source).into_iter().flatten() {
-        let entry = serde_json::from_slice::<(PathBuf, String)>(&std::fs::read(place).unwrap_or_default());
+    for cache_file in [files.for_this_folder, files.for_any_folder] {
+        let entry = serde_json::from_slice::<(PathBuf, String)>(&std::fs::read(cache_file).unwrap_or_default());
         if let Ok((file, known)) = entry
             && file.exists()
             && let Ok(experiment) = Experiment::read(name, known, Some(file))
@@ -49,6 +78,7 @@ fn experiments_with(name: &str, source: &str) -> Vec<Experiment> {
     experiments
 }
 
+/// Returns the program of a recorded run, if its source is remembered.
 pub(super) fn program_with(name: &str, source: &str) -> Option<Program> {
     experiments_with(name, source).iter().find_map(Experiment::program)
 }
@@ -62,8 +92,8 @@ pub(crate) fn is_in_current_project(file: &Path) -> bool {
 
 /// Whether the program of an experiment file may run although the user has only named a file beside it.
 pub(crate) fn is_own(experiment: &Experiment) -> bool {
-    let Some(file) = experiment.path.as_ref().filter(|_| Program::is_named_by(&experiment.source)) else { return true };
-    if is_in_current_project(file) {
+    let Some(file) = &experiment.path else { return true };
+    if !Program::is_named_by(&experiment.source) || is_in_current_project(file) {
         return true;
     }
     let known = experiments_with(&experiment.name, &experiment.source_without_secrets());

@@ -1,6 +1,6 @@
 //! Implements [`Runnable`] for an experiment's external program.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
@@ -9,14 +9,14 @@ use rumormill_core::plan::{FileSystemModel, FinalReads, Plan};
 use rumormill_core::property::{Property, Rule};
 use rumormill_core::trace::{EventId, Sink};
 use rumormill_core::{Instant, Launch, ParameterError, Parameters, Rng, Value, Wire};
-use rumormill_experiment::{Program, ProgramKind};
+use rumormill_experiment::{Problem, Program, ProgramKind};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::lock_step::{ChildPool, Config, Message, Remote, TIMEOUT};
 use rumormill_programs::{Invocation, SNAPSHOT_BYTES, python};
 use rumormill_sim::search::Subject;
 use rumormill_sim::{Checks, Retrace, Settings, SettingsError, Simulation, catch_panic};
 
-use super::{BoxedSink, Checked, PropertyLine, Runnable, SimulateError, Simulated, checks};
+use super::{BoxedSink, Checked, INHERITED, PropertyLine, Runnable, SimulateError, Simulated, checks};
 use crate::rewind::{Rewind, Rewinder, rerunning};
 
 /// The parameter that passes the program to a peer process. No experiment can declare it.
@@ -28,26 +28,68 @@ pub(crate) const INTERPRETER_PARAMETER: &str = "the interpreter";
 /// The approximate memory use of a small Python peer.
 const STATE_BYTES: usize = 1_000;
 
-struct External {
-    program: Program,
-    /// The lock-step host, or `None` for a program that manages its own sockets.
-    host: Option<Arc<ChildPool>>,
+/// Why an experiment's program cannot be loaded. A `String` is the message of the library that has failed.
+#[derive(Debug, thiserror::Error)]
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+pub(super) enum LoadError {
+    #[error("the folder {} does not exist; it is relative to the experiment file", .0.display())]
+    NoFolder(PathBuf),
+    #[error(
+        "programs in virtual time need Linux on x86-64. Test in real time instead, with `rumormill maelstrom test` or \
+         program(..) in an experiment"
+    )]
+    UnsupportedPlatform,
+    /// The child process of a lock-step program does not start.
+    #[error("{0}")]
+    Start(String),
+    /// The arguments of `servers(..)` or `maelstrom(..)` are invalid, or lack a secret.
+    #[error("{0}")]
+    Deployment(String),
+    /// The trial run of a Compose file's services has failed.
+    #[error("{0}")]
+    Trial(String),
+    /// The image of a pack cannot be opened.
+    #[error("{0}")]
+    Image(String),
+    #[error("{INHERITED}: {0}")]
+    InheritedVariables(serde_json::Error),
+    #[error("{0} has changed since this failure was saved; search again, and pack that failure")]
+    ImageChanged(String),
+    #[error("{}: {error}", name.display())]
+    CredentialFile { name: PathBuf, error: std::io::Error },
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[error(transparent)]
+    Pack(#[from] super::packed::PackError),
 }
 
-/// Leaves most of the memory to the runs themselves.
+impl From<LoadError> for Problem {
+    fn from(error: LoadError) -> Self {
+        Self::new(error.to_string())
+    }
+}
+
+/// A protocol that a Python file or another program implements.
+struct External {
+    program: Program,
+    /// The child processes that run the peers in lock step, or `None` for a program that manages its own sockets.
+    pool: Option<Arc<ChildPool>>,
+}
+
+/// Returns the bytes that snapshots may take by default. Most of the memory is left to the runs themselves.
 fn default_snapshot_memory() -> u64 {
     (crate::available_memory_bytes().unwrap_or(u64::MAX) / 4).min(SNAPSHOT_BYTES as u64)
 }
 
+/// Loads an experiment's program as a protocol. `note` is told of slow steps, such as unpacking an image.
 pub(super) fn load(
     program: Program,
     snapshot_memory: Option<u64>,
     note: Option<fn(&str)>,
-) -> Result<Arc<dyn Runnable>, String> {
+) -> Result<Arc<dyn Runnable>, LoadError> {
     let snapshot_memory = snapshot_memory.unwrap_or_else(default_snapshot_memory) as usize;
     let Program { command, folder, timeout, .. } = program.clone();
     if !folder.is_dir() {
-        return Err(format!("the folder {} does not exist; it is relative to the experiment file", folder.display()));
+        return Err(LoadError::NoFolder(folder));
     }
     let invocation = match program.kind {
         ProgramKind::Python => Some(python::invocation(&command.concat(), &folder)),
@@ -57,40 +99,54 @@ pub(super) fn load(
             return super::supervised::load(program, snapshot_memory, note.unwrap_or(|_| {}));
         }
         ProgramKind::Reporter => None,
-        _ => {
-            return Err("programs in virtual time need Linux on x86-64. Test in real time instead, with `rumormill \
-                        maelstrom test` or program(..) in an experiment"
-                .into());
-        }
+        _ => return Err(LoadError::UnsupportedPlatform),
     };
     Program::mask_inherited_secrets();
+    let Some(invocation) = invocation else {
+        return Ok(Arc::new(External { program, pool: None }));
+    };
     let timeout = timeout.unwrap_or(TIMEOUT);
-    let expects_hosts = program.arguments.contains_key(Program::ISOLATE);
-    let host = invocation.map(|invocation| match program.kind {
-        ProgramKind::Python => ChildPool::start_python(invocation, timeout, snapshot_memory, expects_hosts),
-        _ => ChildPool::start(invocation, timeout),
-    });
-    let host = host.transpose()?;
-    Ok(Arc::new(External { program, host }))
+    let started = if program.kind == ProgramKind::Python {
+        let expects_hosts = program.arguments.contains_key(Program::ISOLATE);
+        ChildPool::start_python(invocation, timeout, snapshot_memory, expects_hosts)
+    } else {
+        ChildPool::start(invocation, timeout)
+    };
+    let pool = started.map_err(LoadError::Start)?;
+    Ok(Arc::new(External { program, pool: Some(pool) }))
 }
 
 /// Reads the program from a peer process's assignment, and selects the assigned Python interpreter.
 pub(super) fn of_assignment(assignment: &Assignment) -> Option<Program> {
-    assignment.parameters.text(INTERPRETER_PARAMETER).into_iter().for_each(python::select);
-    serde_json::from_str(assignment.parameters.text(PROGRAM_PARAMETER).ok()?).ok()
+    if let Ok(interpreter) = assignment.parameters.text(INTERPRETER_PARAMETER) {
+        python::select(interpreter);
+    }
+    let json = assignment.parameters.text(PROGRAM_PARAMETER).ok()?;
+    serde_json::from_str(json).ok()
 }
 
 impl External {
     fn config(&self, parameters: &Parameters, may_batch: bool) -> Result<Config, ParameterError> {
-        let unsupported = || ParameterError::Range { name: "as".into(), why: "it runs only as processes".into() };
-        self.host.as_ref().ok_or_else(unsupported)?.config(parameters, may_batch)
+        match &self.pool {
+            Some(pool) => pool.config(parameters, may_batch),
+            None => Err(ParameterError::Range { name: "as".into(), why: "it runs only as processes".into() }),
+        }
     }
 
-    fn all(&self) -> Vec<Property<Remote>> {
-        let mut all = checks::all(self.host.iter().flat_map(ChildPool::properties).collect());
+    /// Returns the program's own properties, and the built-in ones that can be checked for it.
+    fn all_properties(&self) -> Vec<Property<Remote>> {
+        if let Some(pool) = &self.pool {
+            return checks::all(pool.properties());
+        }
         // Programs with their own sockets do not report deliveries, so runtime properties cannot be checked.
-        all.retain(|property| self.host.is_some() || !RUNTIME_PROPERTIES.contains(&property.name));
-        all
+        let mut properties = checks::all(Vec::new());
+        properties.retain(|property| !RUNTIME_PROPERTIES.contains(&property.name));
+        properties
+    }
+
+    /// Whether the program says that its peers are simulated machines.
+    fn has_machines(&self) -> bool {
+        self.pool.as_ref().is_some_and(|pool| pool.has_machines())
     }
 
     /// For a Python protocol, replaces advice about Rust's `Launch` trait with its Python equivalent.
@@ -115,11 +171,11 @@ impl External {
     /// Whether the child process can clone the state of a running peer.
     fn copies_states(&self, settings: &Settings) -> Result<bool, SimulateError> {
         let mut run = Retrace::<Remote>::new(self.config(&settings.parameters, false)?, settings.clone())?;
-        let copies = || {
+        let is_copy_equal = catch_panic(|| {
             run.go_to(EventId::new(1, 1), Instant::MAX);
             run.state(1).is_some_and(|state| state.clone().tree() == state.tree())
-        };
-        Ok(catch_panic(copies).unwrap_or(false))
+        });
+        Ok(is_copy_equal.unwrap_or(false))
     }
 
     /// Forces one thread: all peers are in one child process, so more threads would only wait for each other.
@@ -131,37 +187,38 @@ impl External {
 
 impl Runnable for External {
     fn check(&self, parameters: &Parameters) -> Result<(), ParameterError> {
-        match (&self.host, parameters.0.get("messages")) {
-            (Some(host), _) => host.config(parameters, false).map(drop),
-            (None, None | Some(Value::Count(_) | Value::PerPeer(_))) => Ok(()),
-            (None, Some(_)) => {
-                Err(ParameterError::Type { name: "messages".into(), expected: "a count or an expression" })
-            }
+        if let Some(pool) = &self.pool {
+            return pool.config(parameters, false).map(drop);
+        }
+        match parameters.0.get("messages") {
+            None | Some(Value::Count(_) | Value::PerPeer(_)) => Ok(()),
+            Some(_) => Err(ParameterError::Type { name: "messages".into(), expected: "a count or an expression" }),
         }
     }
 
     fn lacks_workload(&self, parameters: &Parameters) -> bool {
         // A host's `call` exists only for clients, so a run without them would pass with it untested.
-        if self.host.as_ref().is_some_and(|host| host.has_machines() && host.accepts_calls()) {
+        if self.pool.as_ref().is_some_and(|pool| pool.has_machines() && pool.accepts_calls()) {
             return false;
         }
-        let draw = |config| catch_panic(|| Remote::operation(&config, &mut Rng::new(1), 1));
-        self.config(parameters, false).map(draw) == Ok(Ok(None))
+        let Ok(config) = self.config(parameters, false) else { return false };
+        let operation = catch_panic(|| Remote::operation(&config, &mut Rng::new(1), 1));
+        matches!(operation, Ok(None))
     }
 
     fn is_eventual(&self) -> bool {
-        self.host.as_ref().is_some_and(|host| host.is_eventual())
+        self.pool.as_ref().is_some_and(|pool| pool.is_eventual())
     }
 
     fn add_defaults(&self, plan: &mut Plan) {
-        if self.host.as_ref().is_some_and(|host| host.has_machines()) {
+        if self.has_machines() {
             plan.add_machine_defaults(FileSystemModel::Default, Some(FinalReads::WITHIN));
         }
     }
 
     fn may_have_machines(&self) -> bool {
-        // A tokio test does not say so when it serves its hosts.
-        self.program.kind == ProgramKind::LockStep || self.host.as_ref().is_some_and(|host| host.has_machines())
+        // A tokio test that serves its hosts does not say that they are machines.
+        self.program.kind == ProgramKind::LockStep || self.has_machines()
     }
 
     fn chart(&self) -> Option<Chart> {
@@ -181,12 +238,15 @@ impl Runnable for External {
 
     fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError> {
         let settings = self.settings(parameters, settings);
-        match self.host.clone() {
-            Some(host) if !self.copies_states(&settings)? => {
-                rerunning::<Remote>(move |parameters| host.config(parameters, false).map(Config::reusing), settings)
-            }
-            _ => Ok(Box::new(Rewinder::<Remote>::new(self.config(parameters, false)?, settings)?)),
+        if let Some(pool) = self.pool.clone()
+            && !self.copies_states(&settings)?
+        {
+            return rerunning::<Remote>(
+                move |parameters| pool.config(parameters, false).map(Config::reusing),
+                settings,
+            );
         }
+        Ok(Box::new(Rewinder::<Remote>::new(self.config(parameters, false)?, settings)?))
     }
 
     fn decode(&self, bytes: &[u8]) -> Option<String> {
@@ -199,7 +259,8 @@ impl Runnable for External {
         settings: Settings,
         sink: Option<Box<dyn Sink + Send>>,
     ) -> Result<Box<dyn Simulated>, SimulateError> {
-        let (config, settings) = (self.config(parameters, true)?.interactive(), self.settings(parameters, settings));
+        let config = self.config(parameters, true)?.interactive();
+        let settings = self.settings(parameters, settings);
         Ok(match sink {
             None => Box::new(Simulation::<Remote>::new(config, settings)?),
             Some(sink) => Box::new(Simulation::<Remote, _>::recorded(config, settings, BoxedSink(sink))?),
@@ -216,8 +277,8 @@ impl Runnable for External {
         if checked.names.is_empty() {
             return self.simulate(parameters, settings, sink);
         }
-        let checks =
-            Checks { exactly_from: checked.exactly_from, ..Checks::new(checks::chosen(self.all(), checked.names)) };
+        let properties = checks::chosen(self.all_properties(), checked.names);
+        let checks = Checks { exactly_from: checked.exactly_from, ..Checks::new(properties) };
         let config = self.config(parameters, allow_batches(&checks.properties))?;
         // Skip breakpoints if `exactly_from` is set: this is then a rerun, and the user has already seen them.
         let config = if checked.exactly_from.is_none() { config.interactive() } else { config };
@@ -229,34 +290,47 @@ impl Runnable for External {
     }
 
     fn properties(&self) -> Vec<PropertyLine> {
-        checks::lines(self.all())
+        checks::lines(self.all_properties())
     }
 
     fn subject(&self, names: &[String]) -> Option<Subject> {
-        let (host, chosen) = (self.host.clone()?, checks::chosen(self.all(), names));
-        let (own, coverage) = (host.properties(), host.coverage());
+        let pool = self.pool.as_ref()?;
+        let chosen = checks::chosen(self.all_properties(), names);
+        let own_properties = pool.properties();
+        let coverage = pool.coverage();
         // Coverage items, like global invariants, inspect all peers during the run.
         let may_batch = allow_batches(&chosen) && coverage.is_empty();
-        let (has_machines, has_keys) = (host.has_machines(), host.has_keys());
-        let [searcher, interleaver] = [Arc::clone(&host), Arc::clone(&host)];
-        let cold = has_machines.then(|| Arc::clone(&host));
-        let configure = move |parameters: &Parameters| host.config(parameters, may_batch).map(Config::reusing);
-        let subject = Subject::new(chosen).configured_by(configure, &own).sampling(&RUNTIME_PROPERTIES);
-        let subject = subject.searched_through(move || searcher.search_channel());
-        let subject = subject.interleaved_by(move |width, job| interleaver.interleave(width, job));
-        let subject = if has_machines { subject.hiding_idle_steps() } else { subject };
-        let was_shared = has_machines && !self.program.arguments.contains_key(Program::ISOLATE);
-        let subject = if was_shared { subject.formerly_shared() } else { subject };
-        let subject = if has_keys { subject.identified_by::<Remote>(Remote::identify) } else { subject };
-        let subject = subject.with_coverage(coverage).in_child_process(|state| state.downcast_ref().map(Remote::tree));
-        Some(match cold {
-            Some(host) => subject.audited_by::<Remote>(move |it| host.config(it, false)).with_cost_of_processes(),
-            None => subject,
-        })
+
+        let [for_config, for_channel, for_interleaving] = [pool; 3].map(Arc::clone);
+        let mut subject = Subject::new(chosen)
+            .configured_by(
+                move |parameters: &Parameters| for_config.config(parameters, may_batch).map(Config::reusing),
+                &own_properties,
+            )
+            .sampling(&RUNTIME_PROPERTIES)
+            .searched_through(move || for_channel.search_channel())
+            .interleaved_by(move |width, job| for_interleaving.interleave(width, job));
+        if pool.has_machines() {
+            subject = subject.hiding_idle_steps();
+            if !self.program.arguments.contains_key(Program::ISOLATE) {
+                subject = subject.formerly_shared();
+            }
+        }
+        if pool.has_keys() {
+            subject = subject.identified_by::<Remote>(Remote::identify);
+        }
+        subject = subject.with_coverage(coverage).in_child_process(|state| state.downcast_ref().map(Remote::tree));
+        if pool.has_machines() {
+            let for_audit = Arc::clone(pool);
+            subject = subject
+                .audited_by::<Remote>(move |parameters| for_audit.config(parameters, false))
+                .with_cost_of_processes();
+        }
+        Some(subject)
     }
 
     fn snapshot_obstacles(&self) -> Vec<String> {
-        self.host.iter().flat_map(|host| host.snapshot_obstacles()).collect()
+        self.pool.iter().flat_map(|pool| pool.snapshot_obstacles()).collect()
     }
 
     fn program(&self) -> Option<&Program> {
@@ -264,15 +338,15 @@ impl Runnable for External {
     }
 
     fn warnings(&self) -> &[String] {
-        self.host.as_ref().map_or(&[], |host| host.warnings())
+        self.pool.as_ref().map_or(&[], |pool| pool.warnings())
     }
 
     fn test_line(&self, file: &Path) -> Option<String> {
-        Some(self.host.as_ref()?.test_line(&file.to_string_lossy()))
+        Some(self.pool.as_ref()?.test_line(&file.to_string_lossy()))
     }
 
     fn judge(&self, names: &[String]) -> TraceChecker {
-        TraceChecker::new(&checks::chosen(self.all(), names))
+        TraceChecker::new(&checks::chosen(self.all_properties(), names))
     }
 
     fn peer(&self, mut assignment: Assignment) -> Result<(), PeerError> {

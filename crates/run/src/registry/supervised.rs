@@ -25,21 +25,23 @@ use rumormill_supervisor::{
 use serde_json::{Map, Value, json};
 
 use super::packed::Packed;
+use super::program::LoadError;
 use super::{BoxedSink, Checked, INHERITED, PropertyLine, Runnable, SimulateError, Simulated, checks};
 use crate::rewind::{Rewind, rerunning};
 
 /// The argument in which a saved failure has the hashes of its executables.
 const HASHES: &str = "hashes";
 
-/// The argument that says that its hosts have fixed paths. Those of release 0.1.3 and earlier saw the real ones.
+/// The argument that says that a saved failure's hosts have fixed paths. Without it, they see this machine's real ones.
 const FIXED_PATHS: &str = "fixed_paths";
 
-/// What the name of an image begins with among the hashes.
+/// The prefix of an image's name among the hashes.
 const IMAGE: &str = "the image ";
 
 /// The approximate memory use of a small program.
 const STATE_BYTES: usize = 10 << 20;
 
+/// A protocol whose peers are simulated hosts that run unmodified programs.
 struct Entry {
     /// The program as a failure is saved with it.
     program: Program,
@@ -49,29 +51,60 @@ struct Entry {
     warnings: Vec<String>,
 }
 
-/// What a saved failure has recorded of its programs.
+/// What a saved failure has recorded of its programs. All of it is empty for any other experiment.
 struct Saved {
+    /// The hash of each executable and image, by its name.
     hashes: Value,
+    /// The environment that the programs inherited.
     variables: Option<Environment>,
+    /// See [`FIXED_PATHS`].
     has_real_paths: bool,
 }
 
 impl Saved {
-    fn take_from(program: &mut Program) -> Result<Self, String> {
+    /// Removes the recorded facts from a program's arguments.
+    fn take_from(program: &mut Program) -> Result<Self, LoadError> {
         let hashes = program.arguments.remove(HASHES).unwrap_or_default();
-        let variables = program.arguments.remove(INHERITED).map(serde_json::from_value).transpose();
+        let variables = match program.arguments.remove(INHERITED) {
+            Some(json) => Some(serde_json::from_value(json).map_err(LoadError::InheritedVariables)?),
+            None => None,
+        };
         let has_real_paths = program.arguments.remove(FIXED_PATHS).is_none() && !hashes.is_null();
-        Ok(Self { hashes, variables: variables.map_err(|error| format!("{INHERITED}: {error}"))?, has_real_paths })
+        Ok(Self { hashes, variables, has_real_paths })
+    }
+
+    /// Describes each executable or image whose current hash is not the saved one.
+    fn changed_files(&self, current: &BTreeMap<String, String>) -> Vec<String> {
+        let mut changes = Vec::new();
+        for (name, hash) in self.hashes.as_object().into_iter().flatten() {
+            if current.get(name).map(String::as_str) != hash.as_str() {
+                changes.push(format!("{name} has changed"));
+            }
+        }
+        changes
+    }
+
+    /// Returns an installation with the saved `PATH`, if the hosts see real paths and the current one differs.
+    fn installation_with_saved_path(&self, folder: &Path, current: &Installation) -> Option<Installation> {
+        let variables = current.variables.clone().with_path_of(self.variables.as_ref()?);
+        if !self.has_real_paths || variables == current.variables {
+            return None;
+        }
+        Some(Installation::with_real_paths(folder, variables))
     }
 }
+
+/// An image, or the message that the supervisor shows in its place.
+type OpenedImage = Result<Arc<Image>, String>;
 
 /// Reads the programs of an experiment, and opens each of their images once.
 struct Loader<'a> {
     saved: &'a Saved,
     packed: Option<&'a Packed>,
-    /// Those of the programs that were last read.
+    /// The secrets of the programs that were last read.
     secrets: Secrets,
-    images: BTreeMap<(String, PathBuf), Result<Arc<Image>, String>>,
+    /// The images so far, by their reference and the folder in which that was looked up.
+    images: BTreeMap<(String, PathBuf), OpenedImage>,
     snapshot_memory: usize,
     note: fn(&str),
 }
@@ -81,36 +114,55 @@ impl<'a> Loader<'a> {
         Self { saved, packed, secrets: Secrets::default(), images: BTreeMap::new(), snapshot_memory, note }
     }
 
-    fn open(&mut self, reference: &str, folder: &Path) -> Result<Arc<Image>, String> {
-        let note = self.note;
-        let digest = self.saved.hashes[format!("{IMAGE}{reference}")].as_str();
-        let open = || match self.packed.zip(digest) {
-            Some((packed, digest)) => packed.images.open(digest, folder, &mut |_| {}),
-            // A saved failure needs no archive while the cache has its image.
-            None => Cache::of_user()?.open(reference, folder, &mut |progress| note(progress)).or_else(|why| {
-                let saved = digest.and_then(|digest| Cache::of_user().ok()?.open(digest, folder, &mut |_| {}).ok());
-                saved
-                    .inspect(|_| note(&format!("using the saved failure's image from the cache, because {why}")))
-                    .ok_or(why)
-            }),
-        };
-        self.images.entry((reference.into(), folder.into())).or_insert_with(open).clone()
+    /// Returns an image, and opens it on the first request.
+    fn image(&mut self, reference: &str, folder: &Path) -> OpenedImage {
+        let key = (reference.to_owned(), folder.to_owned());
+        if let Some(known) = self.images.get(&key) {
+            return known.clone();
+        }
+        let image = self.open_image(reference, folder);
+        self.images.insert(key, image.clone());
+        image
     }
 
-    fn read(&mut self, program: &Program, installation: &Installation) -> Result<Arc<Deployment>, String> {
-        let (folder, timeout) = (&program.folder, program.timeout.unwrap_or(TIMEOUT));
-        let (arguments, secrets) = match self.packed {
-            Some(packed) => program.arguments_with_secrets(&packed.supplier, &packed.secrets)?,
-            None => program.arguments_with_secrets(folder, &BTreeMap::new())?,
+    fn open_image(&self, reference: &str, folder: &Path) -> OpenedImage {
+        let saved_digest = self.saved.hashes[format!("{IMAGE}{reference}")].as_str();
+        if let (Some(packed), Some(digest)) = (self.packed, saved_digest) {
+            return packed.images.open(digest, folder, &mut |_| {});
+        }
+        let cache = Cache::of_user()?;
+        let why = match cache.open(reference, folder, &mut |progress| (self.note)(progress)) {
+            Ok(image) => return Ok(image),
+            Err(why) => why,
         };
+        // A saved failure needs no archive while the cache has its image.
+        if let Some(digest) = saved_digest
+            && let Ok(image) = cache.open(digest, folder, &mut |_| {})
+        {
+            (self.note)(&format!("using the saved failure's image from the cache, because {why}"));
+            return Ok(image);
+        }
+        Err(why)
+    }
+
+    /// Builds the deployment that a program's arguments describe, with their secrets filled in.
+    fn read(&mut self, program: &Program, installation: &Installation) -> Result<Arc<Deployment>, LoadError> {
+        let folder = &program.folder;
+        let timeout = program.timeout.unwrap_or(TIMEOUT);
+        let with_secrets = match self.packed {
+            Some(packed) => program.arguments_with_secrets(&packed.supplier, &packed.secrets),
+            None => program.arguments_with_secrets(folder, &BTreeMap::new()),
+        };
+        let (arguments, secrets) = with_secrets.map_err(LoadError::Deployment)?;
         self.secrets = secrets;
-        let mut programs = match program.kind {
-            ProgramKind::Servers => {
-                let open = &mut |reference: &str, folder: &Path| self.open(reference, folder);
-                Deployment::servers_on(installation.clone(), arguments, folder, timeout, open)
-            }
-            _ => rumormill_programs::maelstrom::deploy(program.command.clone(), arguments, folder, timeout),
-        }?;
+        let deployed = if program.kind == ProgramKind::Servers {
+            Deployment::servers_on(installation.clone(), arguments, folder, timeout, &mut |reference, folder| {
+                self.image(reference, folder)
+            })
+        } else {
+            rumormill_programs::maelstrom::deploy(program.command.clone(), arguments, folder, timeout)
+        };
+        let mut programs = deployed.map_err(LoadError::Deployment)?;
         if let Some(programs) = Arc::get_mut(&mut programs) {
             programs.install(installation.clone());
             programs.set_snapshot_memory(self.snapshot_memory);
@@ -119,7 +171,12 @@ impl<'a> Loader<'a> {
     }
 }
 
-pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str)) -> Result<Arc<dyn Runnable>, String> {
+/// Loads the programs of `servers(..)` or `maelstrom(..)`. For a saved failure, also notes what has changed since.
+pub(super) fn load(
+    mut program: Program,
+    snapshot_memory: usize,
+    note: fn(&str),
+) -> Result<Arc<dyn Runnable>, LoadError> {
     let saved = Saved::take_from(&mut program)?;
     let packed = Packed::around(&program.folder)?;
     let mut loader = Loader::new(&saved, packed.as_ref(), snapshot_memory, note);
@@ -129,44 +186,47 @@ pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str))
         None => Installation::new(&program.folder, &Environment::current()),
     };
     let mut programs = loader.read(&program, &installation)?;
-    // A saved failure has all that its release has learned from trials.
+    // A saved failure needs no trial: its arguments have what the trials of its search found.
     while programs.needs_trial() && saved.hashes.is_null() {
-        let learned = try_out(&program, &programs, note)?;
+        let learned = run_trial(&program, &programs, note).map_err(LoadError::Trial)?;
         program.arguments.extend(learned);
         programs = loader.read(&program, &installation)?;
     }
     let mut warnings = programs.warnings();
     let mut hashes = programs.hashes();
-    // The saved PATH repeats such a run exactly. But if the current one leads to other programs, those may be the fix.
-    let with_saved_path = saved.variables.as_ref().map(|saved| installation.variables.clone().with_path_of(saved));
-    if let Some(restored) = with_saved_path.filter(|it| saved.has_real_paths && *it != installation.variables)
-        && let restored = Installation::with_real_paths(&program.folder, restored)
-        && let candidate = loader.read(&program, &restored)?
-        && candidate.hashes() == hashes
-    {
-        warnings.push(
-            "PATH has changed since this failure was saved; both find the same programs, so the saved one is used"
-                .into(),
-        );
-        (installation, programs) = (restored, candidate);
-    }
-    let variables = if programs.inherits() { installation.variables } else { Environment::default() };
-    let mut changes = Vec::new();
-    for (name, hash) in saved.hashes.as_object().into_iter().flatten() {
-        // A pack has only a part of each mount, and cannot change.
-        if packed.is_none() && hashes.get(name).map(String::as_str) != hash.as_str() {
-            changes.push(format!("{name} has changed"));
+
+    // The saved PATH repeats the run exactly. But if the current one leads to other programs, those may be the fix.
+    if let Some(restored) = saved.installation_with_saved_path(&program.folder, &installation) {
+        let with_saved_path = loader.read(&program, &restored)?;
+        if with_saved_path.hashes() == hashes {
+            let warning =
+                "PATH has changed since this failure was saved; both find the same programs, so the saved one is used";
+            warnings.push(warning.into());
+            installation = restored;
+            programs = with_saved_path;
         }
     }
-    // A password can be guessed from its hash.
-    hashes.retain(|name, _| !loader.secrets.are_in_file(&program.folder.join(name), false));
-    warnings.extend(changes.iter().map(|it| format!("{it} since this failure was saved, so the run may differ")));
-    for change in saved.variables.iter().flat_map(|saved| variables.changes_since(saved)) {
-        warnings.push(format!("{change} now, so the run may differ from the saved one"));
-        changes.push(change);
+
+    // A pack has only a part of each mount, and cannot change.
+    let mut changes = if packed.is_some() { Vec::new() } else { saved.changed_files(&hashes) };
+    for change in &changes {
+        warnings.push(format!("{change} since this failure was saved, so the run may differ"));
     }
-    program.arguments.extend([(HASHES.into(), json!(hashes)), (INHERITED.into(), json!(variables))]);
-    program.arguments.extend((!saved.has_real_paths).then(|| (FIXED_PATHS.into(), true.into())));
+    let variables = if programs.inherits() { installation.variables } else { Environment::default() };
+    if let Some(saved_variables) = &saved.variables {
+        for change in variables.changes_since(saved_variables) {
+            warnings.push(format!("{change} now, so the run may differ from the saved one"));
+            changes.push(change);
+        }
+    }
+
+    // These arguments are saved with a failure. Credential files get no hash, since a password can be guessed from one.
+    hashes.retain(|name, _| !loader.secrets.are_in_file(&program.folder.join(name), false));
+    program.arguments.insert(HASHES.into(), json!(hashes));
+    program.arguments.insert(INHERITED.into(), json!(variables));
+    if !saved.has_real_paths {
+        program.arguments.insert(FIXED_PATHS.into(), true.into());
+    }
     Ok(Arc::new(Entry { program, programs, changes, warnings }))
 }
 
@@ -180,7 +240,8 @@ pub(super) struct Recording {
     pub images: BTreeMap<String, String>,
 }
 
-pub(super) fn load_recording(mut program: Program) -> Result<Recording, String> {
+/// Loads the programs of a saved failure for packing, so that their runs record which files they use.
+pub(super) fn load_recording(mut program: Program) -> Result<Recording, LoadError> {
     let saved = Saved::take_from(&mut program)?;
     let installation = Installation::new(&program.folder, &Environment::current()).recording();
     let mut loader = Loader::new(&saved, None, 0, |_| {});
@@ -189,9 +250,7 @@ pub(super) fn load_recording(mut program: Program) -> Result<Recording, String> 
     for (name, hash) in programs.hashes() {
         let Some(image) = name.strip_prefix(IMAGE) else { continue };
         if saved.hashes[&name] != *hash {
-            return Err(format!(
-                "{name} has changed since this failure was saved; search again, and pack that failure"
-            ));
+            return Err(LoadError::ImageChanged(name));
         }
         images.insert(image.into(), hash);
     }
@@ -200,24 +259,27 @@ pub(super) fn load_recording(mut program: Program) -> Result<Recording, String> 
     Ok(Recording { protocol, installation, programs, secrets: loader.secrets, images })
 }
 
-/// The arguments that a trial fills in.
+/// The arguments that a trial fills in, or the supervisor's message on why it has failed.
 type Learned = Result<Map<String, Value>, String>;
 
-/// A command loads its experiment several times. The trial runs again only if the services or their files have changed.
-fn try_out(program: &Program, programs: &Arc<Deployment>, note: fn(&str)) -> Learned {
+/// Runs the services once, to learn the arguments that the experiment leaves open. A command loads its experiment
+/// several times, so the result is kept until the services or their files change.
+fn run_trial(program: &Program, programs: &Arc<Deployment>, note: fn(&str)) -> Learned {
     static TRIALS: Mutex<BTreeMap<String, Learned>> = Mutex::new(BTreeMap::new());
-    // A mutant must be judged by what the original does.
-    let arguments = Vec::from_iter(program.arguments.iter().filter(|(name, _)| *name != super::lookup::MUTANT));
-    let inputs = json!([arguments, programs.hashes()]).to_string();
+    // A mutant shares the trial of the original, because it must be judged by what the original does.
+    let arguments: Vec<_> = program.arguments.iter().filter(|(name, _)| *name != super::lookup::MUTANT).collect();
+    let key = json!([arguments, programs.hashes()]).to_string();
     let mut trials = TRIALS.lock().unwrap_or_else(PoisonError::into_inner);
-    let run = || {
-        note(programs.purpose_of_trial());
-        programs.arguments_from_trial()
-    };
-    trials.entry(inputs).or_insert_with(run).clone()
+    if let Some(learned) = trials.get(&key) {
+        return learned.clone();
+    }
+    note(programs.purpose_of_trial());
+    let learned = programs.arguments_from_trial();
+    trials.insert(key, learned.clone());
+    learned
 }
 
-/// A program shows its state only through its output.
+/// Returns the empty view of a host's state. A program shows its state only through its output.
 fn no_fields(_: &dyn std::any::Any) -> Option<Tree> {
     Some(Tree::Map { entries: Vec::new(), more: 0 })
 }
@@ -230,14 +292,17 @@ impl Entry {
     /// Checks that the final reads of a Maelstrom workload follow the nemesis, and are the only ones.
     fn check_own_final_reads(&self, plan: &Plan) -> Result<(), SettingsError> {
         let Some(time) = self.programs.final_reads_at() else { return Ok(()) };
-        let why = plan.faults.iter().find_map(|timed| match &timed.fault {
-            Fault::Nemesis(nemesis) if timed.at + nemesis.duration > time => {
-                Some(format!("final_reads_at must follow the nemesis, which ends at {:?}", timed.at + nemesis.duration))
-            }
-            Fault::FinalReads(_) => Some("this workload has its own final reads; set final_reads_at instead".into()),
-            _ => None,
-        });
-        why.map_or(Ok(()), |why| Err(SettingsError::Value { field: "plan".into(), why }))
+        for timed in &plan.faults {
+            let why = match &timed.fault {
+                Fault::Nemesis(nemesis) if timed.at + nemesis.duration > time => {
+                    format!("final_reads_at must follow the nemesis, which ends at {:?}", timed.at + nemesis.duration)
+                }
+                Fault::FinalReads(_) => "this workload has its own final reads; set final_reads_at instead".into(),
+                _ => continue,
+            };
+            return Err(SettingsError::Value { field: "plan".into(), why });
+        }
+        Ok(())
     }
 
     /// Forces one thread, since the programs of a run take turns.
@@ -273,10 +338,10 @@ impl Runnable for Entry {
     }
 
     fn add_defaults(&self, plan: &mut Plan) {
-        let recovery_time = self.programs.needs_final_reads().then_some(FinalReads::WITHIN);
+        let recovery_time = if self.programs.needs_final_reads() { Some(FinalReads::WITHIN) } else { None };
         plan.add_machine_defaults(FileSystemModel::Default, recovery_time);
         share_start(plan);
-        // The faults alone tell the seeds of such services apart.
+        // Services without a test harness start alike in every seed, so that only the faults differ.
         if self.programs.is_plain() && plan.shared_start(0).is_none() {
             let fault = Fault::SharedStart { until: Duration::ZERO, seeds: SharedStart::SEEDS };
             *plan = std::mem::take(plan).with_fault(Duration::ZERO, fault);
@@ -290,12 +355,8 @@ impl Runnable for Entry {
 
     fn inquire(&self, settings: Settings, checks: &[String], inquiry: Inquiry) -> Result<Answer, String> {
         let config = self.programs.config(&settings.parameters).map_err(|error| error.to_string())?;
-        inquire(
-            config,
-            self.settings(&settings.parameters.clone(), settings),
-            &Checks::new(self.chosen(checks)),
-            inquiry,
-        )
+        let settings = self.settings(&settings.parameters.clone(), settings);
+        inquire(config, settings, &Checks::new(self.chosen(checks)), inquiry)
     }
 
     fn may_have_machines(&self) -> bool {
@@ -320,19 +381,17 @@ impl Runnable for Entry {
 
     fn check_settings(&self, settings: &Settings) -> Result<(), SettingsError> {
         self.check_own_final_reads(&settings.plan)?;
-        match self.programs.config(&settings.parameters) {
-            Ok(config) => {
-                let checked = config.check_actions(&settings.plan.faults);
-                checked.map_err(|why| SettingsError::Value { field: "plan".into(), why })?;
-                settings.validate_against::<Supervised>(&config)
-            }
-            Err(_) => settings.validate(),
+        let Ok(config) = self.programs.config(&settings.parameters) else { return settings.validate() };
+        if let Err(why) = config.check_actions(&settings.plan.faults) {
+            return Err(SettingsError::Value { field: "plan".into(), why });
         }
+        settings.validate_against::<Supervised>(&config)
     }
 
     fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError> {
         let programs = Arc::clone(&self.programs);
-        rerunning::<Supervised>(move |it| programs.config(it).map(Config::reusing), self.settings(parameters, settings))
+        let settings = self.settings(parameters, settings);
+        rerunning::<Supervised>(move |parameters| programs.config(parameters).map(Config::reusing), settings)
     }
 
     fn decode(&self, bytes: &[u8]) -> Option<String> {
@@ -356,7 +415,8 @@ impl Runnable for Entry {
         checked: Checked<'_>,
     ) -> Result<Box<dyn Simulated>, SimulateError> {
         let checks = Checks { exactly_from: checked.exactly_from, ..Checks::new(self.chosen(checked.names)) };
-        let (config, settings) = (self.programs.config(parameters)?, self.settings(parameters, settings));
+        let config = self.programs.config(parameters)?;
+        let settings = self.settings(parameters, settings);
         Ok(match sink {
             None => Box::new(Simulation::<Supervised>::checked_only(config, settings, &checks)?),
             Some(sink) => Box::new(Simulation::<Supervised, _>::checked(config, settings, &checks, BoxedSink(sink))?),
@@ -368,16 +428,22 @@ impl Runnable for Entry {
     }
 
     fn subject(&self, names: &[String]) -> Option<Subject> {
-        let [warm, cold, home] = [&self.programs; 3].map(Arc::clone);
+        let [for_config, for_audit, for_home] = [&self.programs; 3].map(Arc::clone);
         let subject = Subject::new(self.chosen(names))
-            .configured_by(move |it| warm.config(it).map(Config::reusing), &self.programs.properties())
+            .configured_by(
+                move |parameters| for_config.config(parameters).map(Config::reusing),
+                &self.programs.properties(),
+            )
             .with_derived_coverage(self.programs.coverage())
-            .audited_by::<Supervised>(move |it| cold.config(it))
-            .with_home(move |job| home.on_supervisor(job));
-        let subject = subject.sampling(&RUNTIME_PROPERTIES).in_own_processes(no_fields).hiding_idle_steps();
-        let subject = subject.with_gauge(|host| host.as_any().downcast_ref().map_or(0, Supervised::work));
-        let subject = subject.with_code_guidance(self.programs.code_guidance());
-        Some(subject.with_waits(|host| host.downcast_ref::<Supervised>()?.waits()))
+            .audited_by::<Supervised>(move |parameters| for_audit.config(parameters))
+            .with_home(move |job| for_home.on_supervisor(job))
+            .sampling(&RUNTIME_PROPERTIES)
+            .in_own_processes(no_fields)
+            .hiding_idle_steps()
+            .with_gauge(|host| host.as_any().downcast_ref().map_or(0, Supervised::work))
+            .with_code_guidance(self.programs.code_guidance())
+            .with_waits(|host| host.downcast_ref::<Supervised>()?.waits());
+        Some(subject)
     }
 
     fn program(&self) -> Option<&Program> {
@@ -413,8 +479,8 @@ impl Runnable for Entry {
     }
 
     fn peer(&self, assignment: Assignment) -> Result<(), PeerError> {
-        let refuse =
-            |_: &Parameters| Err(ParameterError::Range { name: "as".into(), why: "it runs only as sim".into() });
-        rumormill_net::peer_main_with::<rumormill_programs::lock_step::Remote>(assignment, refuse)
+        rumormill_net::peer_main_with::<rumormill_programs::lock_step::Remote>(assignment, |_: &Parameters| {
+            Err(ParameterError::Range { name: "as".into(), why: "it runs only as sim".into() })
+        })
     }
 }

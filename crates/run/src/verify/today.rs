@@ -1,7 +1,9 @@
-//! Carries a saved failure over to today's experiment: that has the hosts, the defaults and the checks, and the failure
-//! has the faults and the parameters of its search.
+//! Verifies a saved failure against the current version of the experiment that found it.
+//!
+//! A fix may be an edit of the experiment. So the hosts, the defaults and the checks come from the current experiment,
+//! and only the faults and the parameters of the search come from the saved failure.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use rumormill_experiment::{Experiment, Gallery, Problem, Problems, Program, Values};
 use rumormill_sim::search::Round;
@@ -14,150 +16,240 @@ use crate::order::complete_plan;
 use crate::registry::{INHERITED, MUTANT};
 use crate::{Effort, Order, Resolved, Search, Workbench};
 
+/// Whether the experiment that found a failure still exists.
 pub(super) fn exists(found_by: &FoundBy, gallery: &Gallery) -> bool {
     let name = &found_by.experiment;
-    let file = name.rsplit_once(".py:").map_or_else(|| name.clone(), |(stem, _)| format!("{stem}.py"));
-    if Gallery::is_file_name(name) { Path::new(&file).exists() } else { gallery.find(name).is_ok() }
+    if !Gallery::is_file_name(name) {
+        return gallery.find(name).is_ok();
+    }
+    // A Python protocol can be named `file.py:Class`.
+    match name.rsplit_once(".py:") {
+        Some((stem, _class)) => Path::new(&format!("{stem}.py")).exists(),
+        None => Path::new(name).exists(),
+    }
 }
 
 impl Workbench {
+    /// Verifies a failure on the current version of the experiment that `found_by` names.
     pub(super) fn verify_today(&self, task: &Task<'_>, found_by: &FoundBy) -> Result<Verified, Problems> {
         if found_by.lacks_command {
-            let doubt = "its --test-command has a secret, and so is not saved; search again";
+            let doubt = "the search's --test-command was not saved, because it contains a secret; search again";
             return self.verify_as_saved(task, Some(doubt.into()));
         }
-        let then = task.failure.program();
-        let mut workbench = self.clone();
-        workbench.gallery = workbench.gallery.with_compose_options(found_by.compose.clone());
-        if let Some(mutant) = then.as_ref().and_then(|program| program.arguments.get(MUTANT)?.as_str()) {
-            workbench = workbench.with_mutant(mutant);
-        }
-        let today = workbench.gallery.find(&found_by.experiment);
-        let unset = unset_variables(found_by, then.as_ref(), today.as_ref().ok());
-        let prepared = today.map_err(Problems::from).and_then(|today| {
-            let prepared = workbench.prepare_search(&order_of(task, found_by, &found_by.values, &today), 1)?;
-            Ok((today, prepared))
-        });
-        let (today, mut prepared) = match (prepared, &unset) {
-            (Err(_), Some(unset)) => return Ok(Verified::doubting(unset.clone())),
-            (prepared, _) => prepared?,
+        let saved_program = task.failure.program();
+        let saved_program = saved_program.as_ref();
+        let workbench = self.configured_as(found_by, saved_program);
+
+        // A variable that is no longer set is the likely cause of any error in loading, so it is reported instead.
+        let current = workbench.gallery.find(&found_by.experiment);
+        let unset = unset_variables(found_by, saved_program, current.as_ref().ok());
+        let current = match current {
+            Ok(current) => current,
+            Err(problem) => return doubt_or_error(unset, problem.into()),
         };
-        let lost = then.as_ref().and_then(|then| lost_check(then, prepared.protocol.program()?));
-        let lost = lost.or_else(|| disabled_check(&task.failure, &today, &found_by.values));
+        let mut prepared = match workbench.prepare_search(&order_of(task, found_by, &found_by.values, &current), 1) {
+            Ok(prepared) => prepared,
+            Err(problems) => return doubt_or_error(unset, problems),
+        };
+        let weakened = weakened_check(saved_program, prepared.protocol.program())
+            .or_else(|| disabled_check(&task.failure, &current, &found_by.values));
+
+        // The failure of a Compose file has the row of its fault table in the parameter `fault`.
         let mut values = found_by.run.clone();
-        let mut row = String::new();
-        if let Some(Value::String(fault)) = values.get_mut("fault").filter(|_| today.is_compose_file()) {
-            *fault = with_todays_names(fault, then.as_ref(), prepared.protocol.program());
-            row.clone_from(fault);
+        let mut table_fault = String::new();
+        if current.is_compose_file()
+            && let Some(Value::String(fault)) = values.get_mut("fault")
+        {
+            *fault = with_current_host_names(fault, saved_program, prepared.protocol.program());
+            table_fault.clone_from(fault);
         }
-        keep_rows_around(&mut prepared, &row);
-        let saved = workbench.saved_run(task, order_of(task, found_by, &values, &today), today, &prepared);
-        let settings = saved.as_ref().map(Resolved::settings);
-        saved.into_iter().for_each(|saved| prepared.variants.add(saved));
+        keep_related_rows(&mut prepared, &table_fault);
+        let saved_run = workbench.saved_run(task, order_of(task, found_by, &values, &current), current, &prepared);
+        let settings = saved_run.as_ref().map(Resolved::settings);
+        if let Some(saved_run) = saved_run {
+            prepared.variants.add(saved_run);
+        }
 
         let search = Search { seeds: 1..=1, threads: task.order.threads, folder: Path::new(""), all: true };
         let search = prepared.search(&search, Effort::default())?;
         let verification = search.verify(task.case.as_ref(), settings.as_ref(), task.goal);
         let mut verification = verification.map_err(|why| Problem::new(why).in_file(&task.order.experiment))?;
-        verification.search_passed &= lost.is_none();
-        if let Some(doubt) = lost.or(unset) {
+        if weakened.is_some() {
+            verification.search_passed = false;
+        }
+        if let Some(doubt) = weakened.or(unset) {
             verification.withdraw(doubt);
         }
         Ok(Verified::of(verification, |found| {
-            task.folder.map(|folder| Ok(prepared.save(found, folder)?.0)).transpose()
+            let Some(folder) = task.folder else { return Ok(None) };
+            Ok(Some(prepared.save(found, folder)?.0))
         })?)
     }
 
-    /// Returns the saved run with today's parameters, unless its faults no longer fit the peers.
-    fn saved_run(&self, task: &Task<'_>, order: Order, today: Experiment, prepared: &Prepared) -> Option<Resolved> {
+    /// Returns a workbench with the Compose options and the mutant of the search that found a failure.
+    fn configured_as(&self, found_by: &FoundBy, saved_program: Option<&Program>) -> Self {
+        let mut workbench = self.clone();
+        workbench.gallery = workbench.gallery.with_compose_options(found_by.compose.clone());
+        if let Some(program) = saved_program
+            && let Some(Value::String(mutant)) = program.arguments.get(MUTANT)
+        {
+            return workbench.with_mutant(mutant);
+        }
+        workbench
+    }
+
+    /// Returns the saved run with the current experiment's parameters, or `None` if its faults no longer fit the peers.
+    fn saved_run(&self, task: &Task<'_>, order: Order, current: Experiment, prepared: &Prepared) -> Option<Resolved> {
         let protocol = &*prepared.protocol;
-        let mut then = task.failure.resolve(&Values::new()).ok()?;
-        let mut run = Resolved::with_protocol(today, None, order, &self.registry, protocol).ok()?;
-        if run.setup.peers != then.peers || !have_like_hosts(task.failure.program().as_ref(), protocol.program()) {
+        let mut saved = task.failure.resolve(&Values::new()).ok()?;
+        let mut run = Resolved::with_protocol(current, None, order, &self.registry, protocol).ok()?;
+        if run.setup.peers != saved.peers || !hosts_keep_places(task.failure.program().as_ref(), protocol.program()) {
             return None;
         }
-        complete_plan(&mut then.plan, &task.failure, protocol);
-        then.stop.time_limit = task.order.time_limit.unwrap_or(then.stop.time_limit);
-        (run.setup.plan, run.setup.topology, run.setup.stop) = (then.plan, then.topology, then.stop);
-        protocol.check_settings(&run.settings()).ok().map(|()| run)
+        complete_plan(&mut saved.plan, &task.failure, protocol);
+        run.setup.plan = saved.plan;
+        run.setup.topology = saved.topology;
+        run.setup.stop = saved.stop;
+        if let Some(time_limit) = task.order.time_limit {
+            run.setup.stop.time_limit = time_limit;
+        }
+        protocol.check_settings(&run.settings()).ok()?;
+        Some(run)
     }
 }
 
-/// Returns the request of the search that has found the failure, with the user's options on top.
-fn order_of(task: &Task<'_>, found_by: &FoundBy, values: &Values, today: &Experiment) -> Order {
-    let mut values = today.with_current_names(values);
-    values.retain(|name, _| today.parameter(name).is_some());
+/// Returns the verdict "cannot tell" if there is a doubt, and otherwise the error.
+fn doubt_or_error(doubt: Option<String>, error: Problems) -> Result<Verified, Problems> {
+    match doubt {
+        Some(doubt) => Ok(Verified::cannot_tell(doubt)),
+        None => Err(error),
+    }
+}
+
+/// Returns the request of the search that found the failure, with these values and then the user's options on top.
+fn order_of(task: &Task<'_>, found_by: &FoundBy, values: &Values, current: &Experiment) -> Order {
+    let mut values = current.with_current_names(values);
+    values.retain(|name, _| current.parameter(name).is_some());
     values.extend(task.order.values.clone());
     let check = match (found_by.check.clone(), task.order.check.clone()) {
-        (Some(then), Some(now)) if is_exception(&now) => Some([then, now].concat()),
-        (then, now) => now.or(then),
+        (Some(saved), Some(given)) if is_exception(&given) => Some([saved, given].concat()),
+        (saved, given) => given.or(saved),
     };
     let time_limit = task.order.time_limit.or(found_by.time_limit);
     Order { values, check, time_limit, seed: task.order.seed, ..Order::new(&found_by.experiment) }
 }
 
-/// Whether each number stands for the same host as then. A host may have been renamed, but none has changed places.
-fn have_like_hosts(then: Option<&Program>, today: Option<&Program>) -> bool {
-    let [then, today] = [then, today].map(|program| program.map(Program::host_names).unwrap_or_default());
-    then.iter().zip(&today).all(|(old, new)| old == new || !today.contains(old) && !then.contains(new))
+fn host_names(program: Option<&Program>) -> Vec<String> {
+    program.map(Program::host_names).unwrap_or_default()
 }
 
-/// Replaces the name of each service that is gone by that of the one in its place.
-fn with_todays_names(fault: &str, then: Option<&Program>, today: Option<&Program>) -> String {
-    let [then, today] = [then, today].map(|program| program.map(Program::host_names).unwrap_or_default());
+/// Whether each peer number still stands for the same host. A host may have been renamed, but not moved.
+fn hosts_keep_places(saved: Option<&Program>, current: Option<&Program>) -> bool {
+    let saved_names = host_names(saved);
+    let current_names = host_names(current);
+    for (old, new) in saved_names.iter().zip(&current_names) {
+        if old != new && (current_names.contains(old) || saved_names.contains(new)) {
+            return false;
+        }
+    }
+    true
+}
+
+/// In the text of a fault, replaces the name of each service that is gone by that of the service in its place.
+fn with_current_host_names(fault: &str, saved: Option<&Program>, current: Option<&Program>) -> String {
+    let saved_names = host_names(saved);
+    let current_names = host_names(current);
     let mut words = Vec::new();
     for word in fault.split(' ') {
-        let place = then.iter().position(|old| old == word && !today.contains(old));
-        words.push(place.and_then(|place| today.get(place)).map_or(word, String::as_str));
+        if let Some(place) = saved_names.iter().position(|name| name == word)
+            && !current_names.contains(&saved_names[place])
+            && let Some(new_name) = current_names.get(place)
+        {
+            words.push(new_name.as_str());
+        } else {
+            words.push(word);
+        }
     }
     words.join(" ")
 }
 
-/// Keeps those rows of the table that have no fault, or a fault of the services that this one has hit.
-fn keep_rows_around(prepared: &mut Prepared, fault: &str) {
-    let mut hit = prepared.protocol.program().map(Program::host_names).unwrap_or_default();
-    let hits = |fault: &str, service: &String| fault.split(' ').any(|word| word == service);
-    hit.retain(|service| hits(fault, service));
+/// Reduces the fault table to the row without faults and the rows that hit the same services as `fault`.
+fn keep_related_rows(prepared: &mut Prepared, fault: &str) {
+    let mut services = host_names(prepared.protocol.program());
+    services.retain(|service| hits(fault, service));
     prepared.opening.rows.retain(|(round, other, _)| match round {
         Round::Calm => !fault.is_empty(),
-        Round::Pairs => hit.len() > 1 && hit.iter().all(|service| hits(other, service)),
-        _ => hit.iter().any(|service| hits(other, service)),
+        Round::Pairs => services.len() > 1 && services.iter().all(|service| hits(other, service)),
+        _ => services.iter().any(|service| hits(other, service)),
     });
 }
 
-/// Names the variables that were set for the search, and that today's experiment lacks.
-fn unset_variables(found_by: &FoundBy, then: Option<&Program>, today: Option<&Experiment>) -> Option<String> {
-    let is_read = |name: &&String| today.is_none_or(|today| today.variables.contains_key(*name));
-    let inherited = then.and_then(|program| program.arguments.get(INHERITED)?.as_object());
-    let mut unset = Vec::new();
-    for name in found_by.variables.iter().filter(is_read).chain(inherited.into_iter().flat_map(|all| all.keys())) {
-        if std::env::var_os(name).is_none() {
-            unset.push(name.as_str());
+/// Whether the text of a fault, such as `unplug db`, names this service.
+fn hits(fault: &str, service: &str) -> bool {
+    fault.split(' ').any(|word| word == service)
+}
+
+/// Returns a doubt if environment variables that were set for the search are unset now.
+fn unset_variables(found_by: &FoundBy, saved: Option<&Program>, current: Option<&Experiment>) -> Option<String> {
+    let mut names = Vec::new();
+    for name in &found_by.variables {
+        // An experiment that does not load may still read any of them.
+        if current.is_none_or(|current| current.variables.contains_key(name)) {
+            names.push(name.as_str());
         }
     }
-    let (names, verb) = (unset.join(", "), if unset.len() == 1 { "was" } else { "were" });
-    (!unset.is_empty()).then(|| format!("{names} {verb} set for the search, but not now; set a value, or an empty one"))
+    if let Some(program) = saved
+        && let Some(Value::Object(inherited)) = program.arguments.get(INHERITED)
+    {
+        names.extend(inherited.keys().map(String::as_str));
+    }
+    names.retain(|name| std::env::var_os(name).is_none());
+    let verb = match names.len() {
+        0 => return None,
+        1 => "was",
+        _ => "were",
+    };
+    Some(format!("{} {verb} set for the search, but not now; set a value, or an empty one", names.join(", ")))
 }
 
 fn hosts_of(program: &Program) -> &[Value] {
-    program.arguments.get("hosts").and_then(Value::as_array).map_or(&[], Vec::as_slice)
+    match program.arguments.get("hosts") {
+        Some(Value::Array(hosts)) => hosts,
+        _ => &[],
+    }
 }
 
-/// Names an option of a Compose file that had a check on for the failure, and that the file now turns off.
-fn disabled_check(failure: &Experiment, today: &Experiment, given: &Values) -> Option<String> {
-    let default = |experiment: &Experiment, name: &str| experiment.parameter(name)?.default.as_bool();
-    let is_disabled = |name: &&str| {
-        default(failure, name) == Some(true) && default(today, name) == Some(false) && !given.contains_key(*name)
-    };
-    let name = ["health_checks", "test_load"].into_iter().find(is_disabled).filter(|_| today.is_compose_file())?;
-    Some(format!("{name} is now off; turn it on again"))
+/// Returns a doubt if a Compose file now turns off a check that was on for the failure. An option that the user had
+/// `given` to the search does not count, since it overrides the file.
+fn disabled_check(failure: &Experiment, current: &Experiment, given: &Values) -> Option<String> {
+    if !current.is_compose_file() {
+        return None;
+    }
+    for name in ["health_checks", "test_load"] {
+        let was_on = default_of_flag(failure, name) == Some(true);
+        let is_off = default_of_flag(current, name) == Some(false);
+        if was_on && is_off && !given.contains_key(name) {
+            return Some(format!("{name} is now off; turn it on again"));
+        }
+    }
+    None
 }
 
-/// Names a service that is judged less strictly than it was for the failure.
-fn lost_check(then: &Program, today: &Program) -> Option<String> {
-    for (place, old) in hosts_of(then).iter().enumerate().filter(|(_, host)| host["from_compose"] == true) {
-        let namesake = hosts_of(today).iter().find(|new| new["name"] == old["name"]);
-        let new = namesake.or(hosts_of(today).get(place)).unwrap_or(&Value::Null);
+fn default_of_flag(experiment: &Experiment, name: &str) -> Option<bool> {
+    experiment.parameter(name)?.default.as_bool()
+}
+
+/// Returns a doubt if a Compose service is judged less strictly than it was for the failure.
+fn weakened_check(saved: Option<&Program>, current: Option<&Program>) -> Option<String> {
+    let saved_hosts = hosts_of(saved?);
+    let current_hosts = hosts_of(current?);
+    for (place, old) in saved_hosts.iter().enumerate() {
+        if old["from_compose"] != true {
+            continue;
+        }
+        // A service that has been renamed is found by its place.
+        let with_same_name = current_hosts.iter().find(|new| new["name"] == old["name"]);
+        let new = with_same_name.or(current_hosts.get(place)).unwrap_or(&Value::Null);
         if old["may_die"] != true && new["may_die"] == true {
             return Some(format!("{} may now die; remove may_die", old["name"].as_str()?));
         }
@@ -170,15 +262,32 @@ fn lost_check(then: &Program, today: &Program) -> Option<String> {
     None
 }
 
-/// For a failure that does not name its experiment: says so if the likely one now has other hosts.
+/// Returns a doubt if the experiment that probably found a failure now has other hosts. This is for a failure that does
+/// not name its experiment.
 pub(super) fn change_of_hosts(failure: &Experiment, gallery: &Gallery) -> Option<String> {
-    let then = failure.program().filter(|program| !hosts_of(program).is_empty())?;
-    let (stem, _) = failure.name.split_once("-seed-")?;
-    let names = [then.name.clone(), format!("{stem}.star"), format!("experiments/{stem}.star")];
-    let mut files = names.iter().filter(|name| Gallery::is_file_name(name)).map(|name| then.folder.join(name));
-    let file = files.find(|file| file.is_file())?;
-    let today = gallery.find(&file.to_string_lossy()).ok().and_then(|today| today.program());
+    let saved = failure.program()?;
+    if hosts_of(&saved).is_empty() {
+        return None;
+    }
+    let file = guess_experiment_file(failure, &saved)?;
+    if let Ok(experiment) = gallery.find(&file.to_string_lossy())
+        && let Some(current) = experiment.program()
+        && hosts_of(&current) == hosts_of(&saved)
+    {
+        return None;
+    }
     let name = file.file_name()?.display();
-    let doubt = format!("{name} now gives other hosts than the saved ones, which were judged; search again");
-    today.is_none_or(|today| hosts_of(&today) != hosts_of(&then)).then_some(doubt)
+    Some(format!("the hosts in {name} have changed, and only the saved ones were run; search again"))
+}
+
+/// Looks in the program's folder for a file that is named like the program, or like the failure before `-seed-`.
+fn guess_experiment_file(failure: &Experiment, program: &Program) -> Option<PathBuf> {
+    let (stem, _) = failure.name.split_once("-seed-")?;
+    for name in [program.name.clone(), format!("{stem}.star"), format!("experiments/{stem}.star")] {
+        let file = program.folder.join(&name);
+        if Gallery::is_file_name(&name) && file.is_file() {
+            return Some(file);
+        }
+    }
+    None
 }
