@@ -58,9 +58,12 @@ impl Workbench {
         let planned = setup.plan.faults.len();
         let values = with_current_names(&change.values, |name| parent.parameters.0.contains_key(name));
         let parameters = changed(&experiment, parent, &values)?;
-        let set = (!parameters.0.is_empty()).then_some(Fault::Set { parameters });
-        let added = set.into_iter().chain(change.faults.iter().map(|fault| renamed(fault.clone(), &parent.parameters)));
-        setup.plan.faults.extend(added.map(|fault| Timed { at, fault }));
+        if !parameters.0.is_empty() {
+            setup.plan.faults.push(Timed { at, fault: Fault::Set { parameters } });
+        }
+        for fault in &change.faults {
+            setup.plan.faults.push(Timed { at, fault: renamed(fault.clone(), &parent.parameters) });
+        }
         let order = Order {
             values: values_of(parent),
             mode: Mode::Sim,
@@ -87,11 +90,10 @@ impl Workbench {
     /// # Errors
     /// When the run is not a simulation, or ended before `after`.
     pub fn branch_time(&self, parent: &RunFile, after: Duration) -> Result<Duration, Problem> {
-        let protocol = self.protocol_of_run(parent).ok();
-        let protocol = protocol.filter(|_| parent.mode == rumormill_trace::Mode::Sim).ok_or_else(|| {
-            Problem::new(format!("{} cannot be re-executed by this program", parent.name))
-                .next("only a simulation can be branched")
-        })?;
+        let (Ok(protocol), rumormill_trace::Mode::Sim) = (self.protocol_of_run(parent), parent.mode) else {
+            let problem = Problem::new(format!("{} cannot be re-executed by this program", parent.name));
+            return Err(problem.next("only a simulation can be branched"));
+        };
         let ended = parent.outcome.is_some() && after.as_secs_f64() > parent.virtual_seconds;
         if ended {
             let message = format!("the run ended after {} s", parent.virtual_seconds);
@@ -136,13 +138,15 @@ fn experiment_of(parent: &RunFile) -> Experiment {
 }
 
 fn setup_of(parent: &RunFile) -> Setup {
-    let totals = parent.parameters.0.iter().filter_map(|(name, value)| match value {
-        Value::PerPeer(values) => Some((name.clone(), values.iter().sum())),
-        _ => None,
-    });
+    let mut totals = BTreeMap::new();
+    for (name, value) in &parent.parameters.0 {
+        if let Value::PerPeer(values) = value {
+            totals.insert(name.clone(), values.iter().sum());
+        }
+    }
     let settings = super::settings_of(parent, 1);
     Setup {
-        totals: totals.collect(),
+        totals,
         parameters: parent.parameters.clone(),
         peers: parent.peers,
         topology: parent.topology,
@@ -213,18 +217,28 @@ fn of_type(name: &str, value: &Value) -> Parameter {
 /// Converts a validation error in a branch's faults to a problem that names the offending request field.
 fn fault_problem(error: &SettingsError, planned: usize) -> Problem {
     let why = error.why();
-    let place = error.field().strip_prefix("plan.faults[").and_then(|rest| rest.split_once(']'));
-    let place = place.and_then(|(place, rest)| Some((place.parse::<usize>().ok()?.checked_sub(planned)?, rest)));
-    match place {
-        Some((_, rest)) if rest.starts_with(".parameters.") => Problem::field(&rest[".parameters.".len()..], why),
-        // The protocol's message starts with the parameter's name.
-        Some((_, "")) if why.contains(": ") => {
-            let (name, why) = why.split_once(": ").unwrap_or(("values", &why));
-            Problem::field(name, why)
-        }
-        Some((place, rest)) => Problem::field(format!("faults[{place}]{rest}"), why),
-        None => Problem::field(error.field(), why),
+    let field = error.field();
+    let Some((index, subfield)) = added_fault_in(field, planned) else {
+        return Problem::field(field, why);
+    };
+    if let Some(parameter) = subfield.strip_prefix(".parameters.") {
+        return Problem::field(parameter, why);
     }
+    // The protocol's message starts with the parameter's name.
+    if subfield.is_empty()
+        && let Some((parameter, why)) = why.split_once(": ")
+    {
+        return Problem::field(parameter, why);
+    }
+    Problem::field(format!("faults[{index}]{subfield}"), why)
+}
+
+/// Splits a field such as `plan.faults[7].peers` into an index among the faults that follow the `planned` ones, and the
+/// rest. Returns `None` for any other field.
+fn added_fault_in(field: &str, planned: usize) -> Option<(usize, &str)> {
+    let (index, subfield) = field.strip_prefix("plan.faults[")?.split_once(']')?;
+    let index = index.parse::<usize>().ok()?.checked_sub(planned)?;
+    Some((index, subfield))
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use rumormill_core::trace::{Event, EventId, Kind};
 /// How long an event waits for its cause. The cause may never arrive if its process is paused or dropped the event.
 const WAIT: Duration = Duration::from_secs(3);
 
+/// The number of buffered events beyond which none waits for a cause that has not arrived.
 const WAITING_MAX: usize = 500_000;
 
 /// The capacity of each of the two maps in `sends`. When the current map is full, the older one is discarded.
@@ -33,7 +34,9 @@ pub(crate) struct CausalOrder {
 struct PeerQueue {
     /// Buffered events with their arrival times.
     waiting: VecDeque<(Instant, Event)>,
+    /// The highest id that has been emitted.
     last: Option<EventId>,
+    /// The timestamp of the latest event that has been emitted.
     time: Instant,
 }
 
@@ -56,20 +59,13 @@ impl CausalOrder {
         self.release(peers, out);
     }
 
+    /// Emits the events of these peers until each is blocked, and then those of the peers that this has unblocked.
     fn release(&mut self, mut peers: Vec<u32>, out: &mut impl FnMut(Event)) {
         while let Some(peer) = peers.pop() {
-            while let Some((arrived, first)) = self.peers.get(&peer).and_then(|queue| queue.waiting.front()) {
-                let may_wait = self.now.since(*arrived) < WAIT && self.waiting <= WAITING_MAX;
-                if let Some(cause) = first.cause.filter(|cause| cause.peerid() != peer && cause.peerid() != 0) {
-                    let queue = self.peers.get(&cause.peerid());
-                    // The timeout does not apply if the cause is already buffered.
-                    let has_arrived =
-                        queue.and_then(|queue| queue.waiting.back()).is_some_and(|(_, it)| it.id >= cause);
-                    let is_dropped = queue.and_then(|queue| queue.waiting.front()).is_some_and(|(_, it)| it.id > cause);
-                    if queue.and_then(|queue| queue.last) < Some(cause) && !is_dropped && (may_wait || has_arrived) {
-                        self.blocked.insert((cause, peer));
-                        break;
-                    }
+            loop {
+                if let Some(cause) = self.awaited_cause(peer) {
+                    self.blocked.insert((cause, peer));
+                    break;
                 }
                 let Some(event) = self.take(peer) else { break };
                 let woken = self.blocked.extract_if((EventId::new(peer, 0), 0)..=(event.id, u32::MAX), |_| true);
@@ -79,6 +75,28 @@ impl CausalOrder {
         }
     }
 
+    /// Returns the event of another peer that must be emitted before this peer's next event, if there is one.
+    fn awaited_cause(&self, peer: u32) -> Option<EventId> {
+        let (arrived, next) = self.peers.get(&peer)?.waiting.front()?;
+        let cause = next.cause?;
+        if cause.peerid() == peer || cause.peerid() == 0 {
+            return None;
+        }
+        if let Some(source) = self.peers.get(&cause.peerid()) {
+            let is_emitted = source.last >= Some(cause);
+            let is_dropped = source.waiting.front().is_some_and(|(_, first)| first.id > cause);
+            if is_emitted || is_dropped {
+                return None;
+            }
+            // The timeout does not apply if the cause is already buffered.
+            if source.waiting.back().is_some_and(|(_, last)| last.id >= cause) {
+                return Some(cause);
+            }
+        }
+        let may_wait = self.now.since(*arrived) < WAIT && self.waiting <= WAITING_MAX;
+        if may_wait { Some(cause) } else { None }
+    }
+
     /// Pops a peer's next event, advancing its timestamp if causality requires it.
     fn take(&mut self, peer: u32) -> Option<Event> {
         let queue = self.peers.get_mut(&peer)?;
@@ -86,7 +104,8 @@ impl CausalOrder {
         self.waiting -= 1;
         let sent = event.cause.and_then(|cause| self.sends.iter().find_map(|sends| sends.get(&cause).copied()));
         event.time = event.time.max(queue.time).max(sent.unwrap_or_default());
-        (queue.time, queue.last) = (event.time, queue.last.max(Some(event.id)));
+        queue.time = event.time;
+        queue.last = queue.last.max(Some(event.id));
         if event.kind == Kind::Sent {
             if self.sends[0].len() >= SENDS_KEPT {
                 self.sends.swap(0, 1);
@@ -120,14 +139,18 @@ mod tests {
                 let peer = rng.below(4) as usize;
                 let cause = rng.choose(&sent).copied().filter(|_| rng.chance(0.5));
                 let event = event(peer as u32 + 1, time, time + skews[peer], cause);
-                sent.extend(cause.is_none().then_some(event.id));
+                if cause.is_none() {
+                    sent.push(event.id);
+                }
                 queues[peer].push_back(event);
             }
             let (mut order, mut out) = (CausalOrder::default(), Vec::new());
             while queues.iter().any(|queue| !queue.is_empty()) {
                 let queue = &mut queues[rng.below(4) as usize];
                 let batch = queue.drain(..queue.len().min(rng.below(30) as usize));
-                batch.for_each(|event| order.push(event, &mut |event| out.push(event)));
+                for event in batch {
+                    order.push(event, &mut |event| out.push(event));
+                }
             }
             assert_eq!(out.len(), 200);
             for (index, event) in out.iter().enumerate() {

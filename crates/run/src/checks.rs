@@ -18,21 +18,34 @@ pub(crate) const RECOVERS: &str = "recovers";
 /// # Errors
 /// When a name is not among the `known` properties. The error suggests the closest name.
 pub fn resolve(wanted: &[String], known: &[PropertyLine]) -> Result<Vec<String>, Problem> {
-    let names: Vec<&str> = known.iter().map(|one| one.name).collect();
-    let excepted = || wanted.iter().filter_map(|name| name.strip_prefix(EXCEPT));
-    let listed = wanted.iter().map(String::as_str).filter(|name| *name != ALL && !name.starts_with(EXCEPT));
-    for name in listed.chain(excepted().filter(|name| *name != RECOVERS)) {
-        if select(name, &names).is_none() {
-            let next = match did_you_mean(name, names.iter().flat_map(|&known| [known, label(known)])) {
-                Some(suggestion) => format!("did you mean {}?", label(suggestion)),
-                None => format!("available: {}", labels(&names)),
-            };
-            return Err(Problem::field("check", format!("unknown property \"{name}\"")).next(next));
+    let names: Vec<&str> = known.iter().map(|property| property.name).collect();
+    let mut included = Vec::new();
+    for name in wanted {
+        if name == ALL {
+            included.extend(names.iter().copied());
+        } else if !name.starts_with(EXCEPT) {
+            included.push(select(name, &names).ok_or_else(|| unknown_property(name, &names))?);
         }
     }
-    let is_wanted = |known: &&str| wanted.iter().any(|name| name == ALL || select(name, &names) == Some(*known));
-    let is_kept = |known: &&str| excepted().all(|name| select(name, &names) != Some(*known));
-    Ok(names.iter().copied().filter(is_wanted).filter(is_kept).map(String::from).collect())
+    let mut excluded = Vec::new();
+    for name in wanted.iter().filter_map(|name| name.strip_prefix(EXCEPT)) {
+        match select(name, &names) {
+            Some(selected) => excluded.push(selected),
+            // `recovers` comes with a plan, so the protocol need not know it.
+            None if name == RECOVERS => {}
+            None => return Err(unknown_property(name, &names)),
+        }
+    }
+    let chosen = names.iter().filter(|name| included.contains(name) && !excluded.contains(name));
+    Ok(chosen.map(ToString::to_string).collect())
+}
+
+fn unknown_property(name: &str, known: &[&str]) -> Problem {
+    let advice = match did_you_mean(name, known.iter().flat_map(|&known| [known, label(known)])) {
+        Some(suggestion) => format!("did you mean {}?", label(suggestion)),
+        None => format!("available: {}", labels(known)),
+    };
+    Problem::field("check", format!("unknown property \"{name}\"")).next(advice)
 }
 
 /// Converts a violation to the form stored in `run.json`.

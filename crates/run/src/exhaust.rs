@@ -44,8 +44,13 @@ impl Workbench {
             prepared.search(search, Effort { time_budget, is_guided: false, seeds_min: None })?.watch(progress, cancel),
         );
         let verdict = configure(check).run().map_err(Problem::new)?;
-        let saved = verdict.counterexample.as_ref().map(|found| prepared.save(found, search.folder));
-        let unsaved = saved.as_ref().and_then(|saved| saved.as_ref().err()).map(ToString::to_string);
-        Ok(Exhausted { verdict, saved: saved.and_then(Result::ok), unsaved })
+        let mut exhausted = Exhausted { verdict, saved: None, unsaved: None };
+        if let Some(found) = &exhausted.verdict.counterexample {
+            match prepared.save(found, search.folder) {
+                Ok(saved) => exhausted.saved = Some(saved),
+                Err(problem) => exhausted.unsaved = Some(problem.to_string()),
+            }
+        }
+        Ok(exhausted)
     }
 }

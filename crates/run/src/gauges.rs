@@ -14,8 +14,12 @@ impl Gauges {
     /// Returns each gauge's mean over the peers that reported it.
     pub(super) fn means(&self) -> BTreeMap<String, f64> {
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let mean = |of: &BTreeMap<PeerId, u64>| of.values().map(|value| *value as f64).sum::<f64>() / of.len() as f64;
-        all.iter().map(|(name, of)| (name.clone(), mean(of))).collect()
+        let mut means = BTreeMap::new();
+        for (name, by_peer) in all.iter() {
+            let sum: f64 = by_peer.values().map(|value| *value as f64).sum();
+            means.insert(name.clone(), sum / by_peer.len() as f64);
+        }
+        means
     }
 }
 
@@ -26,7 +30,7 @@ impl Sink for Gauges {
         }
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match all.get_mut(&*event.name) {
-            Some(of) => _ = of.insert(event.peer, event.value),
+            Some(by_peer) => _ = by_peer.insert(event.peer, event.value),
             None => _ = all.insert(event.name.to_string(), [(event.peer, event.value)].into()),
         }
     }

@@ -136,7 +136,9 @@ impl RunController {
     pub(super) fn new(control: &Arc<Control>, resolved: &Resolved) -> Self {
         let mut settings = resolved.settings();
         settings.plan.faults.clear();
-        control.lock().speed = (resolved.order.mode == Mode::Sim).then_some(resolved.order.speed);
+        if resolved.order.mode == Mode::Sim {
+            control.lock().speed = Some(resolved.order.speed);
+        }
         Self { control: Arc::clone(control), settings: Arc::new(settings), mode: resolved.order.mode }
     }
 
@@ -159,7 +161,9 @@ impl RunController {
 
     /// Changes the speed of a simulation, which does not change its result.
     pub fn set_speed(&self, speed: Speed) {
-        self.control.lock().speed.iter_mut().for_each(|known| *known = speed);
+        if let Some(current) = &mut self.control.lock().speed {
+            *current = speed;
+        }
     }
 
     /// Injects a fault and returns it with its time. Blocks until it is applied, typically for tens of milliseconds.
@@ -195,13 +199,15 @@ impl RunController {
 /// State shared between a run and its handles.
 #[derive(Debug, Default)]
 pub(super) struct Control {
-    pending: Mutex<PendingFaults>,
+    state: Mutex<SharedState>,
     wakeup: Condvar,
 }
 
+/// The requests that the handles have made of a run, and what the run has published for them.
 #[derive(Debug, Default)]
-pub(super) struct PendingFaults {
+pub(super) struct SharedState {
     pub(super) stop: bool,
+    /// The speed of a simulation, or `None` for real processes.
     pub(super) speed: Option<Speed>,
     pub(super) faults: Vec<FaultRequest>,
     /// The total number of manual faults, including pending ones.
@@ -221,8 +227,8 @@ pub(super) struct FaultRequest {
 }
 
 impl Control {
-    pub(super) fn lock(&self) -> MutexGuard<'_, PendingFaults> {
-        self.pending.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn lock(&self) -> MutexGuard<'_, SharedState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn stop(&self) {
@@ -265,7 +271,6 @@ impl Control {
     pub(super) fn sleep(&self, span: Duration) {
         let pending = self.lock();
         // The caller rereads its clock, so waking early or late is harmless.
-        let sleeps = |pending: &mut PendingFaults| !pending.stop && pending.faults.is_empty();
-        drop(self.wakeup.wait_timeout_while(pending, span, sleeps));
+        drop(self.wakeup.wait_timeout_while(pending, span, |state| !state.stop && state.faults.is_empty()));
     }
 }

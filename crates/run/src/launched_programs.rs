@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Network, Timed};
 use rumormill_core::{Instant, Outcome};
-use rumormill_experiment::{Problem, Program};
+use rumormill_experiment::{Problem, Program, Setup, Stop};
 use rumormill_programs::reporter::{Launcher, Totals};
 use rumormill_programs::{Invocation, python};
 use rumormill_trace::{Messages, Target};
@@ -30,89 +30,130 @@ pub(super) fn check(resolved: &Resolved, is_on_cluster: bool) -> Result<(), Prob
     if peers > PROCESSES_MAX {
         return Err(Problem::field("peers", format!("{peers} processes exceed the limit of {PROCESSES_MAX}")));
     }
-    let unsupported =
-        plan.faults.iter().find(|timed| !Launcher::supports(&timed.fault)).map(|timed| timed.fault.name());
-    let others = [("network", plan.network != Network::default()), ("churn", plan.churn.is_some())];
-    match unsupported.or(others.iter().find(|(_, is_set)| *is_set).map(|(name, _)| *name)) {
-        Some(name) => Err(Problem::new(SUPPORTED).next(format!("remove {name}")).in_file(resolved.experiment.file())),
-        None => Ok(()),
-    }
+    let unsupported = if let Some(timed) = plan.faults.iter().find(|timed| !Launcher::supports(&timed.fault)) {
+        timed.fault.name()
+    } else if plan.network != Network::default() {
+        "network"
+    } else if plan.churn.is_some() {
+        "churn"
+    } else {
+        return Ok(());
+    };
+    Err(Problem::new(SUPPORTED).next(format!("remove {unsupported}")).in_file(resolved.experiment.file()))
+}
+
+/// Why a run of launched programs has failed.
+#[derive(Debug, thiserror::Error)]
+enum LaunchError {
+    #[error("cannot create a temporary directory: {0}")]
+    Scratch(std::io::Error),
+    /// The [`Launcher`]'s message on a program that has not started, or has misbehaved.
+    #[error("{0}")]
+    Launcher(String),
+    #[error("every peer is down, and none reported END")]
+    AllDown,
 }
 
 impl Running {
     /// Runs the programs until the run ends. All processes have exited on return.
     pub(super) fn run_launched(&mut self, program: Program) -> End {
-        let (outcome, error) =
-            self.launch(program).map_or_else(|error| (Outcome::Failed, Some(error)), |it| (it, None));
-        End { outcome, digest: None, error }
+        match self.launch(program) {
+            Ok(outcome) => End { outcome, digest: None, error: None },
+            Err(error) => End { outcome: Outcome::Failed, digest: None, error: Some(error.to_string()) },
+        }
     }
 
-    fn launch(&mut self, Program { command, folder, arguments, .. }: Program) -> Result<Outcome, String> {
-        let (setup, seed) = (self.resolved.setup.clone(), self.resolved.order.seed);
+    /// Starts the peers that do not join later, and follows them to the end of the run.
+    fn launch(&mut self, Program { command, folder, arguments, .. }: Program) -> Result<Outcome, LaunchError> {
+        let setup = self.resolved.setup.clone();
+        let seed = self.resolved.order.seed;
         let each = setup.parameters.count("messages").unwrap_or(0);
         let messages =
             setup.parameters.per_peer("messages").unwrap_or_else(|_| vec![each; setup.peers as usize].into());
-        let temporary = rumormill_fs::temporary::folder("programs")
-            .map_err(|error| format!("cannot create a temporary directory: {error}"))?;
-        let logs = self.sinks.lock().recorder.as_ref().map_or(temporary.path(), |it| it.folder()).join("output");
+        let temporary = rumormill_fs::temporary::folder("programs").map_err(LaunchError::Scratch)?;
+        let logs = match &self.sinks.lock().recorder {
+            Some(recorder) => recorder.folder().join("output"),
+            None => temporary.path().join("output"),
+        };
         let mut invocation = match arguments.get(Program::FUNCTION).and_then(serde_json::Value::as_str) {
             Some(function) => python::launched(&command.concat(), function, &folder),
             None => Invocation { command, folder, environment: Vec::new() },
         };
         invocation.environment.push(("RUMORMILL_SCRATCH".into(), temporary.path().to_string_lossy().into()));
         let mut sinks = self.sinks.clone();
-        let mut launcher = Launcher::new(invocation, &messages, &logs, &mut sinks)?;
+        let mut launcher = Launcher::new(invocation, &messages, &logs, &mut sinks).map_err(LaunchError::Launcher)?;
 
+        let mut joiners = Vec::new();
+        for timed in setup.plan.schedule() {
+            if matches!(timed.fault, Fault::Join { .. }) {
+                joiners.extend(peers_of(&timed.fault, seed, setup.peers));
+            }
+        }
+        for peer in 1..=setup.peers {
+            if !joiners.contains(&peer) {
+                launcher.start(peer).map_err(LaunchError::Launcher)?;
+            }
+        }
+        let outcome = self.follow_launched(&mut launcher, &setup)?;
+        if outcome == Outcome::Completed {
+            launcher.release().map_err(LaunchError::Launcher)?;
+        }
+        Ok(outcome)
+    }
+
+    /// Applies the planned and the requested faults, and publishes the progress, until the run has an outcome.
+    fn follow_launched(&mut self, launcher: &mut Launcher<'_>, setup: &Setup) -> Result<Outcome, LaunchError> {
+        let seed = self.resolved.order.seed;
         let mut planned: VecDeque<&Timed> = setup.plan.schedule().into();
-        let names =
-            |timed: &Timed| timed.fault.peers().iter().flat_map(|it| it.resolve(seed, setup.peers)).collect::<Vec<_>>();
-        let joins = planned.iter().filter(|timed| matches!(timed.fault, Fault::Join { .. }));
-        let joiners: Vec<u32> = joins.flat_map(|timed| names(timed)).collect();
-        (1..=setup.peers).filter(|peer| !joiners.contains(peer)).try_for_each(|peer| launcher.start(peer))?;
         let mut published = Instant::ZERO;
         loop {
             let now = launcher.now();
             while let Some(timed) = planned.pop_front_if(|timed| Instant::ZERO + timed.at <= now) {
-                launcher.apply(&timed.fault, seed)?;
+                launcher.apply(&timed.fault, seed).map_err(LaunchError::Launcher)?;
             }
-            self.inject_requested(&mut launcher)?;
+            self.inject_requested(launcher)?;
             let next = planned.front().map_or(TICK, |timed| (Instant::ZERO + timed.at).since(now));
             let stepped = launcher.step(next.min(TICK));
+
             let totals = launcher.totals();
-            let is_awaited = |timed: &&Timed| match timed.fault {
-                Fault::Restart { .. } | Fault::Join { .. } => {
-                    !names(timed).into_iter().all(|peer| launcher.is_up(peer))
-                }
-                _ => timed.fault == Fault::Wait,
-            };
-            let have_ended = totals.done as usize == totals.pids.len() && !planned.iter().any(is_awaited);
-            let outcome = match now.since(Instant::ZERO) >= setup.stop.time_limit {
-                _ if self.control.is_stopped() || self.sinks.is_violated() => Some(Outcome::Stopped),
-                _ if have_ended && (setup.stop.targets_met || totals.done == 0) => Some(Outcome::Completed),
-                true if setup.stop.targets_met => Some(Outcome::TimeLimit),
-                is_over => is_over.then_some(Outcome::Completed),
-            };
-            let is_empty = have_ended && totals.done == 0;
+            let done = totals.done;
+            let have_ended = done as usize == totals.pids.len()
+                && !planned.iter().any(|timed| must_wait_for(&timed.fault, launcher, seed, setup.peers));
+            let outcome = self.outcome_of_launched(&setup.stop, now, have_ended, done);
             if outcome.is_some() || stepped.is_err() || now.since(published) >= TICK {
                 published = now;
                 self.publish(now, self.progress_of_launched(now, totals));
             }
-            stepped?;
+            stepped.map_err(LaunchError::Launcher)?;
             match outcome {
-                Some(Outcome::Completed) if is_empty => return Err("every peer is down, and none reported END".into()),
-                Some(Outcome::Completed) => return launcher.release().map(|()| Outcome::Completed),
+                Some(Outcome::Completed) if have_ended && done == 0 => return Err(LaunchError::AllDown),
                 Some(outcome) => return Ok(outcome),
                 None => {}
             }
         }
     }
 
-    fn inject_requested(&mut self, launcher: &mut Launcher<'_>) -> Result<(), String> {
+    /// Returns the outcome if the run is over. `have_ended` says that every running peer has reported its end, and that
+    /// no fault is left to wait for. `done` counts those peers.
+    fn outcome_of_launched(&self, stop: &Stop, now: Instant, have_ended: bool, done: u32) -> Option<Outcome> {
+        if self.control.is_stopped() || self.sinks.is_violated() {
+            return Some(Outcome::Stopped);
+        }
+        if have_ended && (stop.targets_met || done == 0) {
+            return Some(Outcome::Completed);
+        }
+        if now.since(Instant::ZERO) < stop.time_limit {
+            return None;
+        }
+        Some(if stop.targets_met { Outcome::TimeLimit } else { Outcome::Completed })
+    }
+
+    fn inject_requested(&mut self, launcher: &mut Launcher<'_>) -> Result<(), LaunchError> {
         for FaultRequest { fault, answer } in self.control.take_faults() {
             let timed = Timed { at: launcher.now().since(Instant::ZERO), fault };
             let result = if Launcher::supports(&timed.fault) {
                 self.note_fault(&timed);
-                launcher.apply(&timed.fault, self.resolved.order.seed)?;
+                launcher.apply(&timed.fault, self.resolved.order.seed).map_err(LaunchError::Launcher)?;
                 Ok(timed)
             } else {
                 Err(InjectError::Wrong { field: "fault".into(), why: SUPPORTED.into() })
@@ -136,5 +177,21 @@ impl Running {
             pids: totals.pids,
             trace_dropped: 0,
         }
+    }
+}
+
+/// Returns the numbers of the peers that a fault hits, in a run with this seed and this many peers.
+fn peers_of(fault: &Fault, seed: u64, peers: u32) -> Vec<u32> {
+    fault.peers().iter().flat_map(|selection| selection.resolve(seed, peers)).collect()
+}
+
+/// Whether a planned fault keeps the run from ending: it is a `wait`, or it will start a peer that is down.
+fn must_wait_for(fault: &Fault, launcher: &Launcher<'_>, seed: u64, peers: u32) -> bool {
+    match fault {
+        Fault::Restart { .. } | Fault::Join { .. } => {
+            peers_of(fault, seed, peers).into_iter().any(|peer| !launcher.is_up(peer))
+        }
+        Fault::Wait => true,
+        _ => false,
     }
 }

@@ -2,7 +2,7 @@
 
 use super::memory::{self, Memory};
 use super::{Mode, Resolved};
-use rumormill_experiment::{Kind, Problem, Problems, Values};
+use rumormill_experiment::{Experiment, Kind, Problem, Problems, Values};
 
 /// The maximum number of real peers on one host. Each has its own sockets, keys and disk.
 pub const REAL_PEERS_MAX: u32 = 1_000;
@@ -22,44 +22,52 @@ const NEIGHBOR_BYTES: u64 = 40;
 
 /// Rejects a run that exceeds the limits of its hosts.
 pub(super) fn check(resolved: &Resolved, state_bytes: usize, hosts: u32) -> Result<(), Problems> {
+    match resolved.order.mode {
+        Mode::Sim => check_memory(resolved, state_bytes)?,
+        _ => check_processes(resolved, hosts)?,
+    }
+    Ok(())
+}
+
+/// Checks that real processes support a run's faults, and that the hosts can hold its peers.
+fn check_processes(resolved: &Resolved, hosts: u32) -> Result<(), Problem> {
+    if let Some(timed) = resolved.setup.plan.faults.iter().find(|timed| timed.fault.is_simulator_only()) {
+        let message = format!("real processes do not support the fault {}", timed.fault.name());
+        let advice = match options_for_processes(resolved) {
+            Some(options) => format!("add {options}, or run it as sim"),
+            None => format!("run it as sim, or remove that fault from {}", resolved.experiment.file()),
+        };
+        return Err(Problem::field("as", message).next(advice));
+    }
+    if resolved.setup.peers < hosts {
+        let message = format!("{hosts} hosts are more than the {} peers", resolved.setup.peers);
+        return Err(Problem::field("hosts", message).next("use fewer hosts"));
+    }
     let peers = resolved.setup.peers.div_ceil(hosts.max(1));
     let each = if hosts > 1 { " on each host" } else { "" };
-    let problem = match resolved.order.mode {
-        Mode::Sim => check_memory(resolved, state_bytes),
-        _ if let Some(timed) = resolved.setup.plan.faults.iter().find(|timed| timed.fault.is_simulator_only()) => {
-            let message = format!("real processes do not support the fault {}", timed.fault.name());
-            let next = match options_for_processes(resolved) {
-                Some(options) => format!("add {options}, or run it as sim"),
-                None => format!("run it as sim, or remove that fault from {}", resolved.experiment.file()),
-            };
-            Some(Problem::field("as", message).next(next))
-        }
-        _ if resolved.setup.peers < hosts => {
-            let message = format!("{hosts} hosts are more than the {} peers", resolved.setup.peers);
-            Some(Problem::field("hosts", message).next("use fewer hosts"))
-        }
-        _ if peers > REAL_PEERS_MAX => {
-            let message = format!("{peers} real peers{each} exceed the limit of {REAL_PEERS_MAX}");
-            Some(Problem::field("peers", message).next("run it as sim, or use fewer peers"))
-        }
-        _ => {
-            let processes = peers.div_ceil(peers_per_process(resolved, hosts));
-            let message = format!("{processes} processes{each} exceed the limit of {PROCESSES_MAX}");
-            let next = format!("put {} peers or more in each process", peers.div_ceil(PROCESSES_MAX));
-            (processes > PROCESSES_MAX).then(|| Problem::field("peers-per-process", message).next(next))
-        }
-    };
-    problem.map_or(Ok(()), |problem| Err(problem.into()))
+    if peers > REAL_PEERS_MAX {
+        let message = format!("{peers} real peers{each} exceed the limit of {REAL_PEERS_MAX}");
+        return Err(Problem::field("peers", message).next("run it as sim, or use fewer peers"));
+    }
+    let processes = peers.div_ceil(peers_per_process(resolved, hosts));
+    if processes > PROCESSES_MAX {
+        let message = format!("{processes} processes{each} exceed the limit of {PROCESSES_MAX}");
+        let advice = format!("put {} peers or more in each process", peers.div_ceil(PROCESSES_MAX));
+        return Err(Problem::field("peers-per-process", message).next(advice));
+    }
+    Ok(())
+}
+
+/// Counts the faults that only the simulator has, with these values. Returns `None` if the values are invalid.
+fn simulator_only_faults(experiment: &Experiment, values: &Values) -> Option<usize> {
+    let setup = experiment.resolve(values).ok()?;
+    Some(setup.plan.faults.iter().filter(|timed| timed.fault.is_simulator_only()).count())
 }
 
 /// Returns options, such as `--nemesis 0s`, that turn off all the faults that only the simulator has.
 fn options_for_processes(Resolved { order, experiment, .. }: &Resolved) -> Option<String> {
-    let unsupported = |values: &Values| {
-        let setup = experiment.resolve(values).ok()?;
-        Some(setup.plan.faults.iter().filter(|timed| timed.fault.is_simulator_only()).count())
-    };
     let mut values = order.values.clone();
-    let mut remaining = unsupported(&values)?;
+    let mut remaining = simulator_only_faults(experiment, &values)?;
     let mut options = Vec::new();
     for parameter in &experiment.parameters {
         let off = match parameter.kind {
@@ -71,7 +79,9 @@ fn options_for_processes(Resolved { order, experiment, .. }: &Resolved) -> Optio
         };
         let mut changed = values.clone();
         changed.insert(parameter.name.clone(), off.into());
-        if let Some(fewer) = unsupported(&changed).filter(|count| *count < remaining) {
+        if let Some(fewer) = simulator_only_faults(experiment, &changed)
+            && fewer < remaining
+        {
             options.push(format!("--{} {off}", parameter.name.replace('_', "-")));
             if fewer == 0 {
                 return Some(options.join(" "));
@@ -83,6 +93,7 @@ fn options_for_processes(Resolved { order, experiment, .. }: &Resolved) -> Optio
     None
 }
 
+/// Returns how many peers share a process: the requested number, or else the default.
 pub(super) fn peers_per_process(resolved: &Resolved, hosts: u32) -> u32 {
     let peers = resolved.setup.peers.div_ceil(hosts.max(1));
     match resolved.order.peers_per_process {
@@ -92,20 +103,27 @@ pub(super) fn peers_per_process(resolved: &Resolved, hosts: u32) -> u32 {
     }
 }
 
-fn check_memory(resolved: &Resolved, state_bytes: usize) -> Option<Problem> {
+/// Checks that the peers of a simulation and their links fit into the free memory, where that is known.
+fn check_memory(resolved: &Resolved, state_bytes: usize) -> Result<(), Problem> {
     let peers = resolved.setup.peers;
     let mut neighbors = Vec::new();
     if resolved.setup.topology != rumormill_core::Topology::Full {
         resolved.setup.topology.neighbors(resolved.order.seed, peers, 1, &mut neighbors);
     }
     let each = state_bytes as u64 + PEER_BYTES + neighbors.len() as u64 * NEIGHBOR_BYTES;
-    let (needed, free) = (u64::from(peers) * each, memory::pools().iter().map(|pool| pool.available).min()?);
-    let gigabytes = |bytes: u64| format!("{:.1} GB", bytes as f64 / 1e9);
-    (needed > free).then(|| {
-        let (needed, free) = (gigabytes(needed), gigabytes(free));
-        Problem::field("peers", format!("{peers} peers need at least {needed} of memory, and {free} are free"))
-            .next("use fewer peers")
-    })
+    let needed = u64::from(peers) * each;
+    if let Some(free) = memory::available_memory_bytes()
+        && needed > free
+    {
+        let message =
+            format!("{peers} peers need at least {} of memory, and {} are free", gigabytes(needed), gigabytes(free));
+        return Err(Problem::field("peers", message).next("use fewer peers"));
+    }
+    Ok(())
+}
+
+fn gigabytes(bytes: u64) -> String {
+    format!("{:.1} GB", bytes as f64 / 1e9)
 }
 
 /// Returns an error if memory is nearly exhausted, so that a simulation stops before the kernel kills it silently.

@@ -58,11 +58,12 @@ pub fn peak_memory_bytes() -> Option<u64> {
 }
 
 fn pools_below(root: &Path) -> Vec<Memory> {
-    let read = |file| fs::read_to_string(root.join(file)).unwrap_or_default();
-    let meminfo = read("proc/meminfo");
-    let machine = field(&meminfo, "MemAvailable:").zip(field(&meminfo, "MemTotal:"));
-    let mut pools = Vec::from_iter(machine.map(|(free, all)| Memory { available: free * 1024, total: all * 1024 }));
-    for line in read("proc/self/cgroup").lines() {
+    let mut pools = Vec::new();
+    let meminfo = read_or_empty(&root.join("proc/meminfo"));
+    if let (Some(available_kib), Some(total_kib)) = (field(&meminfo, "MemAvailable:"), field(&meminfo, "MemTotal:")) {
+        pools.push(Memory { available: available_kib * 1024, total: total_kib * 1024 });
+    }
+    for line in read_or_empty(&root.join("proc/self/cgroup")).lines() {
         let &[_, names, path] = &line.splitn(3, ':').collect::<Vec<_>>()[..] else { continue };
         for controller in CONTROLLERS.iter().filter(|controller| names.split(',').any(|name| name == controller.name)) {
             // The limits of ancestor cgroups apply too. A container sees its own cgroup as the root, whatever the path.
@@ -77,21 +78,32 @@ fn pools_below(root: &Path) -> Vec<Memory> {
 impl Controller {
     /// Reads the memory limit and usage of the cgroup in this folder. Returns `None` if it has no limit.
     fn read(&self, group: &Path) -> Option<Memory> {
-        let number = |file| fs::read_to_string(group.join(file)).ok()?.trim().parse::<u64>().ok();
         // Without a limit, version 2 writes "max" and version 1 a number just below 2^63.
-        let total = number(self.limit).filter(|&limit| limit < 1 << 62)?;
-        let stat = fs::read_to_string(group.join("memory.stat")).unwrap_or_default();
+        let total = read_number(&group.join(self.limit)).filter(|&limit| limit < 1 << 62)?;
+        let stat = read_or_empty(&group.join("memory.stat"));
         let cache: u64 = self.cache.iter().filter_map(|name| field(&stat, name)).sum();
-        Some(Memory { available: total.saturating_sub(number(self.usage)?.saturating_sub(cache)), total })
+        let used = read_number(&group.join(self.usage))?.saturating_sub(cache);
+        Some(Memory { available: total.saturating_sub(used), total })
     }
+}
+
+fn read_or_empty(file: &Path) -> String {
+    fs::read_to_string(file).unwrap_or_default()
+}
+
+fn read_number(file: &Path) -> Option<u64> {
+    read_or_empty(file).trim().parse().ok()
 }
 
 /// Parses the number after `name` from lines such as `MemTotal: 4096 kB`.
 fn field(text: &str, name: &str) -> Option<u64> {
-    text.lines().find_map(|line| {
+    for line in text.lines() {
         let mut words = line.split_whitespace();
-        (words.next()? == name).then(|| words.next()?.parse().ok())?
-    })
+        if words.next() == Some(name) {
+            return words.next()?.parse().ok();
+        }
+    }
+    None
 }
 
 #[cfg(test)]
@@ -110,7 +122,9 @@ mod tests {
         };
         write("proc/meminfo", "MemTotal:  67108864 kB\nMemFree: 1 kB\nMemAvailable:  62914560 kB\n");
         write("proc/self/cgroup", cgroup);
-        files.iter().for_each(|(path, text)| write(&format!("sys/fs/cgroup/{path}"), text));
+        for (path, text) in files {
+            write(&format!("sys/fs/cgroup/{path}"), text);
+        }
         pools_below(root.path())
     }
 

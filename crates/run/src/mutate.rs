@@ -10,8 +10,8 @@ use serde::Serialize;
 
 use crate::{Effort, Found, Order, Search, Workbench};
 
-/// How often the original servers get the plan that has broken a mutant. A mutant has another timing, and so may have
-/// met a bug of the original by luck. Each further seed gives that plan yet another timing.
+/// The number of seeds with which the original servers run the plan that has broken a mutant. A mutant has another
+/// timing, and so may have met a bug of the original by luck. Each seed gives that plan yet another timing.
 const CONTROL_SEEDS: u64 = 8;
 
 const TIME_WAS_UP: &str = "the time was up; raise --time-budget";
@@ -22,7 +22,7 @@ const TIME_WAS_UP: &str = "the time was up; raise --time-budget";
 pub struct Mutant {
     /// What the kernel has ignored, such as `fsync /host/wal/#.log`.
     pub name: String,
-    /// What the search has made of that.
+    /// Whether the search has noticed it.
     #[serde(flatten)]
     pub fate: MutantFate,
     /// The number of its runs.
@@ -40,7 +40,7 @@ pub enum MutantFate {
     },
     /// The search has passed.
     Missed,
-    /// It has done neither.
+    /// The search has neither failed nor passed.
     Undecided {
         /// The reason.
         why: String,
@@ -57,6 +57,7 @@ fn undecided(why: impl ToString) -> MutantFate {
     MutantFate::Undecided { why: why.to_string() }
 }
 
+/// Counts the runs of a search: its seeds, its branches, the passing rows of its table, and the run that failed.
 fn runs_of(findings: &Findings) -> u64 {
     let rows = findings.table.iter().flat_map(|table| &table.rows).filter(|row| row.failure.is_none()).count();
     findings.summary.seeds + findings.summary.branches + rows as u64 + u64::from(findings.finding.is_some())
@@ -107,18 +108,17 @@ impl Workbench {
             Err(problems) => return Mutant { name: name.into(), fate: undecided(problems), runs: 0 },
         };
         let runs = runs_of(&findings);
-        let is_interrupted = || cancel.load(Ordering::Relaxed);
         let fate = match (findings.finding, findings.inconclusive) {
             (Some(Finding::Counterexample(failure)), _) => {
                 match original.control(&failure.settings, order, search, effort.left_since(began), cancel) {
                     Ok(Some(fate)) => fate,
-                    Ok(None) if is_interrupted() => undecided("interrupted"),
+                    Ok(None) if cancel.load(Ordering::Relaxed) => undecided("interrupted"),
                     Ok(None) => MutantFate::Noticed { finding: failure.name() },
                     Err(problems) => undecided(problems),
                 }
             }
             (Some(Finding::Nondeterminism { text, .. } | Finding::Invalid { text, .. }), _) => undecided(text),
-            _ if is_interrupted() => undecided("interrupted"),
+            _ if cancel.load(Ordering::Relaxed) => undecided("interrupted"),
             (None, Some(inconclusive)) => undecided(inconclusive.text),
             _ if runs == 0 => undecided(TIME_WAS_UP),
             (None, None) => MutantFate::Missed,
@@ -159,7 +159,10 @@ impl Workbench {
         let findings = control.threads(search.threads).guided(false).watch(quiet, cancel).run();
         if !matches!(findings.finding, Some(Finding::Counterexample(_))) {
             let is_out_of_time = effort.left_since(began).time_budget == Some(Duration::ZERO);
-            return Ok((is_out_of_time && findings.summary.seeds < CONTROL_SEEDS).then(|| undecided(TIME_WAS_UP)));
+            if is_out_of_time && findings.summary.seeds < CONTROL_SEEDS {
+                return Ok(Some(undecided(TIME_WAS_UP)));
+            }
+            return Ok(None);
         }
         let found = self.explore_by(order, search, Effort::default(), &|_| {}, cancel, &mut |_| findings.clone())?;
         Ok(Some(MutantFate::BreaksOriginal { found: found.into() }))

@@ -1,9 +1,10 @@
 //! Executes a run as real processes, on this machine or on a cluster.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rumormill_core::plan::Timed;
-use rumormill_core::trace::Sink;
+use rumormill_core::trace::{Event, Sink};
 use rumormill_core::{Instant, Outcome, Value};
 use rumormill_net::cluster::Launchers;
 use rumormill_net::{LaunchConfig, NetReport, Remote, Supervisor};
@@ -16,7 +17,7 @@ use super::handle::{FaultRequest, InjectError};
 use super::registry::PROGRAM_PARAMETER;
 use super::reorder::{REORDER_WINDOW, ReorderBuffer};
 use super::start::{End, Running};
-use super::{Progress, limits};
+use super::{Progress, Resolved, limits};
 
 /// The interval at which requests are polled and progress is published.
 const TICK: Duration = Duration::from_millis(40);
@@ -52,44 +53,37 @@ impl Running {
         end
     }
 
+    /// Forwards the processes' events in order, and serves requests, until the run ends.
     async fn follow(&mut self, mut supervisor: Supervisor) -> End {
         let remote = supervisor.remote();
         let mut tick = tokio::time::interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut stopping = false;
         let mut sinks = self.sinks.clone();
-        let mut reorder_buffer = ReorderBuffer::default();
-        let mut causal_order = self.cluster.is_some().then(CausalOrder::default);
+        let mut sorter = EventSorter::new(self.cluster.is_some());
         loop {
             let until = tokio::select! {
-                events = supervisor.next_events() => match events {
-                    Some(events) => {
-                        events.into_iter().for_each(|event| match &mut causal_order {
-                            Some(order) => order.push(event, &mut |event| reorder_buffer.push(event)),
-                            None => reorder_buffer.push(event),
-                        });
-                        Instant::ZERO
+                events = supervisor.next_events() => {
+                    let Some(events) = events else { break };
+                    for event in events {
+                        sorter.push(event);
                     }
-                    None => break,
-                },
+                    Instant::ZERO
+                }
                 _ = tick.tick() => {
                     let now = self.poll(&remote, &mut stopping).await;
-                    causal_order.iter_mut().for_each(|it| it.advance(Instant::ZERO + now, &mut |event| reorder_buffer.push(event)));
+                    sorter.advance(Instant::ZERO + now);
                     Instant::ZERO + now.saturating_sub(REORDER_WINDOW)
                 }
             };
-            while let Some(event) = reorder_buffer.next(until) {
-                sinks.event(&event);
-            }
+            sorter.emit_until(until, &mut sinks);
         }
-        causal_order.iter_mut().for_each(|order| order.advance(Instant::MAX, &mut |event| reorder_buffer.push(event)));
-        while let Some(event) = reorder_buffer.next(Instant::MAX) {
-            sinks.event(&event);
-        }
+        sorter.advance(Instant::MAX);
+        sorter.emit_until(Instant::MAX, &mut sinks);
         let report = supervisor.wait().await;
         self.publish(Instant::ZERO + report.wall, self.progress_of(&report, 0));
-        let error =
-            report.error.into_iter().chain(report.lost_hosts).reduce(|errors, next| format!("{errors}; {next}"));
+        let errors: Vec<String> = report.error.into_iter().chain(report.lost_hosts).collect();
+        let error = if errors.is_empty() { None } else { Some(errors.join("; ")) };
         End { outcome: report.outcome.unwrap_or(Outcome::Failed), digest: None, error }
     }
 
@@ -98,24 +92,27 @@ impl Running {
         &self,
         launchers: &mut Option<Launchers>,
     ) -> Result<Supervisor, Box<dyn std::error::Error>> {
-        let (setup, order) = (&self.resolved.setup, &self.resolved.order);
-        let (protocol, mut parameters) = (&self.resolved.experiment.protocol, setup.parameters.clone());
+        let Resolved { setup, order, experiment } = &self.resolved;
+        let mut parameters = setup.parameters.clone();
         if let Some(program) = self.protocol.program().and_then(|program| serde_json::to_string(program).ok()) {
             parameters.0.insert(PROGRAM_PARAMETER.into(), Value::Text(program));
         }
-        let mut config = LaunchConfig::new(self.peer.binary.clone(), protocol, parameters, setup.peers);
+        let mut config = LaunchConfig::new(self.peer.binary.clone(), &experiment.protocol, parameters, setup.peers);
         config.args.clone_from(&self.peer.args);
         config.seed = order.seed;
-        config.peers_per_process =
-            limits::peers_per_process(&self.resolved, self.cluster.as_ref().map_or(1, |it| it.host_count()));
+        let hosts = self.cluster.as_ref().map_or(1, |cluster| cluster.host_count());
+        config.peers_per_process = limits::peers_per_process(&self.resolved, hosts);
         config.topology = setup.topology;
         config.plan = setup.plan.clone();
         config.time_limit = setup.stop.time_limit;
         config.until_time_limit = !setup.stop.targets_met;
         config.recording = self.wants_events || !self.file.checks.is_empty();
         let Some(cluster) = &self.cluster else { return Ok(Supervisor::start(config).await?) };
-        let (bundle, python) = (Bundle::of(&self.resolved.experiment, &[])?, interpreter_of(&self.resolved.experiment));
-        let task = Task::Peers { bundle, python, remote_python: cluster.remote_python.clone() };
+        let task = Task::Peers {
+            bundle: Bundle::of(experiment, &[])?,
+            python: interpreter_of(experiment),
+            remote_python: cluster.remote_python.clone(),
+        };
         let (agents, started) = cluster.connect(&self.peer.binary).await?;
         *launchers = Some(started);
         for agent in &agents {
@@ -124,18 +121,23 @@ impl Running {
         Ok(Supervisor::start_on(config, agents).await?)
     }
 
+    /// Injects the requested faults, stops the run if it must stop, and publishes its progress. Returns its time so
+    /// far.
     async fn poll(&mut self, remote: &Remote, stopping: &mut bool) -> Duration {
         for FaultRequest { fault, answer } in self.control.take_faults() {
             let timed = match remote.inject(fault.clone()).await {
                 Some(at) => Ok(Timed { at: at.since(Instant::ZERO), fault }),
                 None => Err(InjectError::Over),
             };
-            timed.iter().for_each(|timed| self.note_fault(timed));
+            if let Ok(timed) = &timed {
+                self.note_fault(timed);
+            }
             // Ignore send errors: the requester may have stopped waiting.
             let _ = answer.send(timed);
         }
         let should_stop = self.control.is_stopped() || self.sinks.is_violated();
-        if should_stop && !std::mem::replace(stopping, true) {
+        if should_stop && !*stopping {
+            *stopping = true;
             remote.stop().await;
         }
         let report = remote.report();
@@ -145,20 +147,55 @@ impl Running {
     }
 
     fn progress_of(&self, report: &NetReport, up: u32) -> Progress {
-        let NetReport { messages, targets, .. } = report;
-        let of = |target: &rumormill_net::TargetReport| Target { met: target.met.into(), peers: target.peers.into() };
-        let rumormill_net::Messages { sent, delivered, dropped, bytes, .. } = *messages;
+        let mut targets = BTreeMap::new();
+        for (name, target) in &report.targets {
+            targets.insert(name.clone(), Target { met: target.met.into(), peers: target.peers.into() });
+        }
+        let rumormill_net::Messages { sent, delivered, dropped, bytes, .. } = report.messages;
         Progress {
             virtual_seconds: report.wall.as_secs_f64(),
             wall_seconds: self.began.elapsed().as_secs_f64(),
             events: report.events,
             messages: Messages { sent, delivered, dropped, bytes },
-            targets: targets.iter().map(|(name, target)| (name.clone(), of(target))).collect(),
+            targets,
             peers: self.resolved.setup.peers,
             up,
             done: report.done,
             pids: report.pids.clone(),
             trace_dropped: report.trace_dropped,
+        }
+    }
+}
+
+/// Sorts the events of all processes by time. On a cluster, whose clocks differ, it first puts them in causal order.
+struct EventSorter {
+    causal_order: Option<CausalOrder>,
+    by_time: ReorderBuffer,
+}
+
+impl EventSorter {
+    fn new(is_on_cluster: bool) -> Self {
+        let causal_order = if is_on_cluster { Some(CausalOrder::default()) } else { None };
+        Self { causal_order, by_time: ReorderBuffer::default() }
+    }
+
+    fn push(&mut self, event: Event) {
+        match &mut self.causal_order {
+            Some(causal_order) => causal_order.push(event, &mut |event| self.by_time.push(event)),
+            None => self.by_time.push(event),
+        }
+    }
+
+    /// Advances the clock by which events stop waiting for their causes.
+    fn advance(&mut self, now: Instant) {
+        if let Some(causal_order) = &mut self.causal_order {
+            causal_order.advance(now, &mut |event| self.by_time.push(event));
+        }
+    }
+
+    fn emit_until(&mut self, until: Instant, sink: &mut impl Sink) {
+        while let Some(event) = self.by_time.next(until) {
+            sink.event(&event);
         }
     }
 }

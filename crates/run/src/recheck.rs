@@ -47,9 +47,18 @@ impl Workbench {
         let chosen = checks::resolve(&wanted, &known)?;
         let mut checker = protocol.trace_checker(&chosen);
         let names_checked: Vec<&str> = checker.names().collect();
-        let is_chosen = |line: &&PropertyLine| chosen.iter().any(|name| name == line.name);
-        let (checked, not_checked): (Vec<_>, Vec<_>) =
-            known.iter().filter(is_chosen).copied().partition(|line| names_checked.contains(&line.name));
+        let mut checked = Vec::new();
+        let mut not_checked = Vec::new();
+        for line in known {
+            if !chosen.iter().any(|name| name == line.name) {
+                continue;
+            }
+            if names_checked.contains(&line.name) {
+                checked.push(line);
+            } else {
+                not_checked.push(line);
+            }
+        }
         if checked.is_empty() {
             let message = format!("no trace property among {}", labels(&chosen));
             return Err(Problem::field("property", message).next("run the experiment again to check it").into());
@@ -68,8 +77,16 @@ impl Workbench {
         }
         let violations = checker.violations().iter().map(recorded).collect();
         let undecided = checker.undecided().first().map(|(name, why)| format!("{} is undecided: {why}", label(name)));
-        let (run, outcome, vacuous) = (file.name.clone(), file.outcome, checker.vacuous().into());
-        Ok(Rechecked { run, outcome, checked, not_checked, events, violations, vacuous, undecided })
+        Ok(Rechecked {
+            run: file.name.clone(),
+            outcome: file.outcome,
+            checked,
+            not_checked,
+            events,
+            violations,
+            vacuous: checker.vacuous().into(),
+            undecided,
+        })
     }
 }
 

@@ -64,7 +64,11 @@ impl ReorderBuffer {
     pub fn next(&mut self, until: Instant) -> Option<Event> {
         let Reverse(first) = self.waiting.peek()?;
         let is_due = first.event.time <= until || self.waiting.len() > EVENTS_MAX;
-        is_due.then(|| self.waiting.pop())?.map(|Reverse(first)| first.event)
+        if !is_due {
+            return None;
+        }
+        let Reverse(first) = self.waiting.pop()?;
+        Some(first.event)
     }
 }
 
@@ -96,7 +100,9 @@ mod tests {
     #[test]
     fn a_full_buffer_releases_events_early() {
         let mut waiting = ReorderBuffer::default();
-        (0..EVENTS_MAX as u64 + 2).for_each(|id| waiting.push(event(1_000 + id, id)));
+        for id in 0..EVENTS_MAX as u64 + 2 {
+            waiting.push(event(1_000 + id, id));
+        }
         let gone = std::iter::from_fn(|| waiting.next(Instant::ZERO)).count();
         assert_eq!((gone, waiting.waiting.len()), (2, EVENTS_MAX));
     }

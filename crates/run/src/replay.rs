@@ -14,6 +14,9 @@ use serde::Serialize;
 use super::Workbench;
 use rumormill_experiment::Problem;
 
+/// The virtual time between two reports of a replay's progress.
+const STEP: Duration = Duration::from_millis(50);
+
 /// The result of replaying a simulation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
@@ -50,16 +53,20 @@ impl Workbench {
                 Problem::new(format!("{} ran as {}", run.name, run.mode)).next("only a simulation can be replayed")
             );
         }
-        let recorded = run.digest.clone().filter(|_| run.outcome != Some(Outcome::Stopped)).ok_or_else(|| {
-            Problem::new(format!("{} did not finish", run.name)).next("only a finished run can be replayed")
-        })?;
+        let recorded = match &run.digest {
+            Some(digest) if run.outcome != Some(Outcome::Stopped) => digest.clone(),
+            _ => {
+                let problem = Problem::new(format!("{} did not finish", run.name));
+                return Err(problem.next("only a finished run can be replayed"));
+            }
+        };
         let protocol = self.protocol_of_run(run)?;
         let checked = Checked { names: &run.checks, exactly_from: None };
         let simulation = protocol.simulate_checked(&run.parameters, settings_of(run, threads), None, checked);
         let mut simulation = simulation.map_err(|error| Problem::new(format!("{} cannot run: {error}", run.name)))?;
-        let (mut until, step) = (Instant::ZERO, Duration::from_millis(50));
+        let mut until = Instant::ZERO;
         let outcome = loop {
-            until = until + step;
+            until = until + STEP;
             match simulation.run_until(until) {
                 Some(outcome) => break outcome,
                 None if cancel.load(Ordering::Relaxed) => return Ok(None),
@@ -82,7 +89,7 @@ impl Workbench {
     /// # Errors
     /// When its protocol is unknown or cannot run.
     pub fn explain(&self, run: &RunFile, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Explanation>, Problem> {
-        explain(&self.subject_of(run)?, &settings_of(run, 1), is_cancelled).map_err(Problem::new)
+        explain(&self.subject_of(run)?, &settings_of(run, 1), is_cancelled)
     }
 
     /// Runs a simulation again, and passes its events to `sink`: see [`Subject::events`].
@@ -122,9 +129,11 @@ pub(super) fn explain(
     subject: &Subject,
     settings: &Settings,
     is_cancelled: &dyn Fn() -> bool,
-) -> Result<Option<Explanation>, String> {
-    let mut explanation = subject.explain(settings, is_cancelled)?;
-    if let Some(explanation) = explanation.as_mut().filter(|_| is_cancelled()) {
+) -> Result<Option<Explanation>, Problem> {
+    let mut explanation = subject.explain(settings, is_cancelled).map_err(Problem::new)?;
+    if let Some(explanation) = &mut explanation
+        && is_cancelled()
+    {
         let remark = "The replays ended early, so a shorter explanation or a nearer passing run may exist.";
         explanation.remarks.push(remark.into());
     }

@@ -11,6 +11,7 @@ pub struct Services {
     pub(crate) rows: Vec<(Round, String)>,
     /// Whether the programs bring assertions or test templates, which are meant for random faults.
     pub(crate) has_harness: bool,
+    /// Whether the services get no crashes unless the user asks for them, as at Antithesis.
     pub(crate) is_spared_crashes: bool,
     /// The time that the health checks add to the time limit.
     pub(crate) start_allowance: Duration,

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant as Wall};
 
 use rumormill_core::explanation::Explanation;
 use rumormill_core::plan::Timed;
+use rumormill_core::trace::Sink;
 use rumormill_core::{Instant, Outcome};
 use rumormill_sim::{Settings, Status};
 use rumormill_trace::{Messages, RunFile, Target};
@@ -27,9 +28,10 @@ const EXPLAINED_BUSY_MAX: Duration = EXPLAIN_TIMEOUT;
 const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl Running {
+    /// Runs the simulation to its end, and stores its concrete plan, its violations and its assessment.
     pub(super) fn simulate(&mut self) -> End {
-        let sink =
-            self.wants_events.then(|| Box::new(self.sinks.clone()) as Box<dyn rumormill_core::trace::Sink + Send>);
+        let sink: Option<Box<dyn Sink + Send>> =
+            if self.wants_events { Some(Box::new(self.sinks.clone())) } else { None };
         let parameters = &self.resolved.setup.parameters;
         let checked = Checked { names: &self.file.checks, exactly_from: None };
         let simulation = self.protocol.simulate_checked(parameters, self.resolved.settings(), sink, checked);
@@ -48,7 +50,9 @@ impl Running {
             return End { outcome: Outcome::Failed, digest: None, error: Some(refusal.to_string()) };
         }
         let mut assessment = simulation.assess();
-        assessment.iter_mut().for_each(|assessment| assessment.unapplied.append(&mut self.missed));
+        if let Some(assessment) = &mut assessment {
+            assessment.unapplied.append(&mut self.missed);
+        }
         self.control.lock().assessment = assessment;
         let mut progress = self.progress(&simulation.status());
         drop(simulation);
@@ -70,11 +74,13 @@ impl Running {
         if !has_failed || !is_small || file.digest.is_none() || file.checks.is_empty() {
             return None;
         }
-        let (settings, began) = (Settings { plan: file.plan.clone(), ..self.resolved.settings() }, Wall::now());
-        let is_cancelled = || self.control.is_stopped() || began.elapsed() > EXPLAIN_TIMEOUT;
-        replay::explain(&self.protocol.subject(&file.checks)?, &settings, &is_cancelled).ok()?
+        let settings = Settings { plan: file.plan.clone(), ..self.resolved.settings() };
+        let began = Wall::now();
+        let subject = self.protocol.subject(&file.checks)?;
+        replay::explain(&subject, &settings, &|| self.control.is_stopped() || began.elapsed() > EXPLAIN_TIMEOUT).ok()?
     }
 
+    /// Advances the simulation in steps, and serves requests between them. Returns the outcome and the error, if any.
     fn drive(&mut self, simulation: &mut dyn Simulated) -> (Outcome, Option<String>) {
         let order = &self.resolved.order;
         let speed = order.speed;
@@ -84,7 +90,9 @@ impl Running {
             for FaultRequest { fault, answer } in self.control.take_faults() {
                 let injected = simulation.inject(fault.clone()).map_err(|error| InjectError::of(&error));
                 let timed = injected.map(|at| Timed { at, fault });
-                timed.iter().for_each(|timed| self.note_fault(timed));
+                if let Ok(timed) = &timed {
+                    self.note_fault(timed);
+                }
                 // Ignore send errors: the requester may have stopped waiting.
                 let _ = answer.send(timed);
             }
@@ -98,10 +106,11 @@ impl Running {
             let status = simulation.status();
             self.publish(status.now, self.progress(&status));
             if let Some(outcome) = ended {
-                return (
-                    outcome,
-                    simulation.report().failure.filter(|_| matches!(outcome, Outcome::Failed | Outcome::TimeLimit)),
-                );
+                let error = match outcome {
+                    Outcome::Failed | Outcome::TimeLimit => simulation.report().failure,
+                    _ => None,
+                };
+                return (outcome, error);
             }
             if let Some(error) = limits::out_of_memory() {
                 return (Outcome::Failed, Some(error));
@@ -118,7 +127,7 @@ impl Running {
             wall_seconds: self.began.elapsed().as_secs_f64(),
             events: status.events,
             messages: messages(status.messages),
-            targets: status.targets.iter().map(|(name, target)| (name.clone(), of(*target))).collect(),
+            targets: status.targets.iter().map(|(name, target)| (name.clone(), recorded_target(*target))).collect(),
             peers: status.peers,
             up: status.up,
             done: status.done,
@@ -128,7 +137,7 @@ impl Running {
     }
 }
 
-fn of(target: rumormill_sim::TargetReport) -> Target {
+fn recorded_target(target: rumormill_sim::TargetReport) -> Target {
     Target { met: target.met.into(), peers: target.peers.into() }
 }
 
@@ -144,7 +153,9 @@ struct Pace {
     from: Instant,
     /// The wall-clock time at which the run reached `from`.
     began: Option<Wall>,
+    /// The virtual time at which the latest step has ended.
     until: Instant,
+    /// The virtual length of a step at full speed.
     slice: Duration,
 }
 
@@ -156,7 +167,9 @@ impl Pace {
     /// Changes the speed from the current virtual time on.
     fn set(&mut self, speed: Speed) {
         if speed != self.speed {
-            (self.speed, self.from, self.began) = (speed, self.from.max(self.until), None);
+            self.speed = speed;
+            self.from = self.from.max(self.until);
+            self.began = None;
         }
     }
 
@@ -164,6 +177,7 @@ impl Pace {
         self.speed == Speed::Max || self.until < self.from
     }
 
+    /// Returns the virtual time at which the next step ends.
     fn next(&mut self) -> Instant {
         self.until = match self.speed {
             Speed::Times(times) if self.until >= self.from => {

@@ -19,24 +19,40 @@ impl Workbench {
     pub fn watchable_speed(&self, resolved: &Resolved) -> Speed {
         let is_small = resolved.order.mode == Mode::Sim && resolved.setup.peers <= PEERS_MAX;
         // Ignore a panic here, because the actual run will report it.
-        let seconds = is_small.then(|| rumormill_sim::catch_panic(|| self.virtual_seconds(resolved)).ok()?).flatten();
-        Speed::Times(seconds.map_or(1.0, speed_for))
+        if is_small && let Ok(Some(seconds)) = rumormill_sim::catch_panic(|| self.virtual_seconds(resolved)) {
+            return Speed::Times(speed_for(seconds));
+        }
+        Speed::Times(1.0)
     }
 
+    /// Measures how long a simulation lasts. Returns `None` if it cannot run, is empty, or takes too long to measure.
     fn virtual_seconds(&self, resolved: &Resolved) -> Option<f64> {
-        let (began, protocol) = (Wall::now(), self.protocol_of(&resolved.experiment).ok()?);
+        let began = Wall::now();
+        let protocol = self.protocol_of(&resolved.experiment).ok()?;
         let mut simulation = protocol.simulate(&resolved.setup.parameters, resolved.settings(), None).ok()?;
         let mut until = Duration::from_millis(1);
         while simulation.run_until(Instant::ZERO + until).is_none() {
-            until = until.checked_add(until / 8).filter(|_| began.elapsed() < TRIAL_MAX)?;
+            if began.elapsed() >= TRIAL_MAX {
+                return None;
+            }
+            until = until.checked_add(until / 8)?;
         }
-        Some(simulation.report().virtual_time.as_secs_f64()).filter(|&seconds| seconds > 0.0)
+        let seconds = simulation.report().virtual_time.as_secs_f64();
+        if seconds > 0.0 { Some(seconds) } else { None }
     }
 }
 
+/// Returns the slowest of the speeds 0.001, 0.002, 0.005, 0.01, ... at which a run plays within [`WATCH_SECONDS`].
 fn speed_for(seconds: f64) -> f64 {
-    let steps = (0..6).flat_map(|power| [1, 2, 5].map(|digit| f64::from(digit * 10_u32.pow(power)) / 1_000.0));
-    steps.into_iter().find(|speed| seconds / speed <= WATCH_SECONDS).unwrap_or(1_000.0)
+    for power in 0..6 {
+        for digit in [1, 2, 5] {
+            let speed = f64::from(digit * 10_u32.pow(power)) / 1_000.0;
+            if seconds / speed <= WATCH_SECONDS {
+                return speed;
+            }
+        }
+    }
+    1_000.0
 }
 
 #[cfg(test)]

@@ -32,6 +32,7 @@ pub enum StartError {
     Thread(#[source] std::io::Error),
 }
 
+/// Creates the run's recording and spawns its thread. For `missed`, see [`Running::missed`].
 pub(super) fn start(
     resolved: Resolved,
     missed: Vec<Timed>,
@@ -42,7 +43,10 @@ pub(super) fn start(
 ) -> Result<RunHandle, StartError> {
     let mut file = resolved.run_file();
     file.checks = resolved.checks(&protocol.properties())?;
-    let recorder = resolved.order.record.as_deref().map(|runs| Recorder::create(runs, file.clone())).transpose()?;
+    let recorder = match &resolved.order.record {
+        Some(runs) => Some(Recorder::create(runs, file.clone())?),
+        None => None,
+    };
     if let Some(recorder) = &recorder {
         file = recorder.file().clone();
     }
@@ -95,17 +99,7 @@ pub(super) struct End {
 impl Running {
     /// Executes the run, and notifies the recorder and the observer of its end, even after a panic.
     fn execute(mut self) -> RunFile {
-        let ran = catch_unwind(AssertUnwindSafe(|| match self.resolved.order.mode {
-            Mode::Sim => self.simulate(),
-            _ => {
-                self.start_checker();
-                let end = match self.protocol.program().filter(|program| program.kind == ProgramKind::Reporter) {
-                    Some(program) => self.run_launched(program.clone()),
-                    None => self.run_processes(),
-                };
-                self.finish_checking(end)
-            }
-        }));
+        let ran = catch_unwind(AssertUnwindSafe(|| self.run_in_its_mode()));
         let end = ran.unwrap_or_else(|panic| {
             let error = Complaint::of_unwinding(&*panic).blaming("the protocol or the runtime panicked:").into();
             End { outcome: Outcome::Failed, digest: None, error: Some(error) }
@@ -120,15 +114,25 @@ impl Running {
         }
         let file = match out.recorder.take() {
             None => file,
-            Some(recorder) => recorder.finish(file.clone()).unwrap_or_else(|error| {
-                let error = format!("{}the recording is incomplete: {error}", prefix(&file));
-                RunFile { error: Some(error), ..file }
-            }),
+            Some(recorder) => finish_recording(recorder, file),
         };
         out.observer.ended(&file);
         file
     }
 
+    fn run_in_its_mode(&mut self) -> End {
+        if self.resolved.order.mode == Mode::Sim {
+            return self.simulate();
+        }
+        self.start_checker();
+        let end = match self.protocol.program() {
+            Some(program) if program.kind == ProgramKind::Reporter => self.run_launched(program.clone()),
+            _ => self.run_processes(),
+        };
+        self.finish_checking(end)
+    }
+
+    /// Returns the final run file.
     fn ended(&self, end: End) -> RunFile {
         let progress = self.control.lock().progress.clone();
         RunFile {
@@ -166,8 +170,17 @@ impl Running {
     }
 }
 
-fn prefix(file: &RunFile) -> String {
-    file.error.as_ref().map(|error| format!("{error}; ")).unwrap_or_default()
+/// Completes a recording and returns its run file. A failure to do so is added to the run's own error.
+fn finish_recording(recorder: Recorder, file: RunFile) -> RunFile {
+    let why = match recorder.finish(file.clone()) {
+        Ok(finished) => return finished,
+        Err(error) => format!("the recording is incomplete: {error}"),
+    };
+    let error = match &file.error {
+        Some(earlier) => format!("{earlier}; {why}"),
+        None => why,
+    };
+    RunFile { error: Some(error), ..file }
 }
 
 /// The consumers of a run's events. The lock is taken for every event, but by only one thread, so it is uncontended.
@@ -200,7 +213,9 @@ impl Sink for EventSinks {
     fn event(&mut self, event: &Event) {
         let out = &mut *self.lock();
         out.emit(event);
-        let violated = out.trace_checker.as_mut().map(|trace_checker| trace_checker.read(event)).unwrap_or_default();
-        violated.iter().for_each(|violated| out.emit(violated));
+        let Some(trace_checker) = &mut out.trace_checker else { return };
+        for violation in trace_checker.read(event) {
+            out.emit(&violation);
+        }
     }
 }

@@ -125,23 +125,29 @@ impl Workbench {
                 format!("{} points with {seeds} seeds each exceed the limit of {RUNS_MAX} runs", sweep.points.len());
             return Err(Problem::field("seeds", message).next("use fewer points or seeds").into());
         }
-        let resolve = |value: &serde_json::Value| {
-            let mut order = Order { threads: 1, record: None, ..sweep.order.clone() };
-            order.values.insert(sweep.parameter.clone(), value.clone());
-            let Order { experiment: name, values, .. } = order.clone();
-            self.resolve(order).map_err(|Problems(problems)| {
-                let at = |problem: Problem| Problem {
-                    message: format!("at {} = {}: {}", sweep.parameter, shown(value), problem.message),
-                    ..problem
-                };
-                // An unknown parameter is an error for every swept value, so do not attribute it to this one.
-                let unknown = self.gallery.find(&name).is_ok_and(|experiment| {
-                    experiment.with_current_names(&values).keys().any(|name| experiment.parameter(name).is_none())
-                });
-                if unknown { Problems(problems) } else { Problems(problems.into_iter().map(at).collect()) }
-            })
+        sweep.points.iter().map(|value| self.resolve_point(sweep, value)).collect()
+    }
+
+    /// Resolves a sweep's request for one value of its parameter. The errors name that value.
+    fn resolve_point(&self, sweep: &Sweep, value: &serde_json::Value) -> Result<Resolved, Problems> {
+        let mut order = Order { threads: 1, record: None, ..sweep.order.clone() };
+        order.values.insert(sweep.parameter.clone(), value.clone());
+        let mut problems = match self.resolve(order.clone()) {
+            Ok(resolved) => return Ok(resolved),
+            Err(problems) => problems,
         };
-        sweep.points.iter().map(resolve).collect()
+        // An unknown parameter is an error for every swept value, so do not attribute it to this one.
+        if !self.sets_unknown_parameter(&order) {
+            for problem in &mut problems.0 {
+                problem.message = format!("at {} = {}: {}", sweep.parameter, shown(value), problem.message);
+            }
+        }
+        Err(problems)
+    }
+
+    fn sets_unknown_parameter(&self, order: &Order) -> bool {
+        let Ok(experiment) = self.gallery.find(&order.experiment) else { return false };
+        experiment.with_current_names(&order.values).keys().any(|name| experiment.parameter(name).is_none())
     }
 
     /// Runs a sweep: simulations on `threads` threads, real processes one run at a time. `progress` is called after
@@ -177,9 +183,10 @@ impl Workbench {
         let work = || {
             while !cancel.load(Ordering::Relaxed) {
                 let place = next.fetch_add(step, Ordering::Relaxed);
-                let Some(resolved) = points.get(place / seeds.len()) else { return };
-                let (point, seed) = (place / seeds.len(), seeds[place % seeds.len()]);
-                let gauges = is_measured.then(Gauges::default);
+                let point = place / seeds.len();
+                let seed = seeds[place % seeds.len()];
+                let Some(resolved) = points.get(point) else { return };
+                let gauges = if is_measured { Some(Gauges::default()) } else { None };
                 let trial = self.measured_trial(resolved, &resolved.setup, seed, cancel, gauges);
                 let Some(trial) = trial else { continue };
                 let run = RunOfSweep { point, seed, outcome: trial.outcome, measures: measures(resolved, &trial) };
@@ -189,7 +196,9 @@ impl Workbench {
         };
         let threads = if sweep.order.mode == Mode::Sim { threads.max(1) } else { 1 };
         std::thread::scope(|scope| {
-            (1..threads).for_each(|_| drop(scope.spawn(work)));
+            for _ in 1..threads {
+                scope.spawn(work);
+            }
             work();
         });
         let mut runs = runs.into_inner().unwrap_or_else(PoisonError::into_inner);
@@ -203,17 +212,25 @@ impl Sweep {
     #[must_use]
     pub fn summary(&self, runs: &[RunOfSweep], cancelled: bool) -> Swept {
         let seeds = [*self.seeds.start(), *self.seeds.end()];
-        let of = |(place, value): (usize, &serde_json::Value)| {
-            let mut runs: Vec<&RunOfSweep> = runs.iter().filter(|run| run.point == place).collect();
-            runs.sort_by_key(|run| run.seed);
-            Point::of(value, seeds[1].saturating_sub(seeds[0]).saturating_add(1), &runs)
-        };
-        let points: Vec<Point> = self.points.iter().enumerate().map(of).collect();
+        let runs_per_point = self.seeds.end().saturating_sub(*self.seeds.start()).saturating_add(1);
+        let mut points = Vec::new();
+        for (index, value) in self.points.iter().enumerate() {
+            let mut runs_of_point: Vec<&RunOfSweep> = runs.iter().filter(|run| run.point == index).collect();
+            runs_of_point.sort_by_key(|run| run.seed);
+            points.push(Point::of(value, runs_per_point, &runs_of_point));
+        }
         let mut measures: Vec<String> = points.iter().flat_map(|point| point.measures.keys().cloned()).collect();
         measures.sort_unstable();
         measures.dedup();
-        let (experiment, mode) = (self.order.experiment.clone(), self.order.mode);
-        Swept { experiment, mode, parameter: self.parameter.clone(), seeds, points, measures, cancelled }
+        Swept {
+            experiment: self.order.experiment.clone(),
+            mode: self.order.mode,
+            parameter: self.parameter.clone(),
+            seeds,
+            points,
+            measures,
+            cancelled,
+        }
     }
 
     /// Formats one CSV row per run: parameter value, seed, outcome and metrics. Missing metrics are left empty.
@@ -223,18 +240,20 @@ impl Sweep {
             runs.iter().flat_map(|run| run.measures.iter().map(|(name, ..)| name.as_str())).collect();
         names.sort_unstable();
         names.dedup();
-        let field = |text: &str| rumormill_core::escape::csv(text).to_string();
+
         let head = [&[self.parameter.as_str(), "seed", "outcome"], &names[..]].concat();
-        let mut csv = head.into_iter().map(field).collect::<Vec<_>>().join(",") + "\n";
+        let mut csv = head.into_iter().map(csv_field).collect::<Vec<_>>().join(",") + "\n";
         let mut runs: Vec<&RunOfSweep> = runs.iter().collect();
         runs.sort_by_key(|run| (run.point, run.seed));
         for run in runs {
             let value = self.points.get(run.point).map(shown).unwrap_or_default();
-            let mut cells = vec![field(&value), run.seed.to_string(), run.outcome.to_string()];
-            cells.extend(names.iter().map(|name| {
-                let found = run.measures.iter().find(|(known, ..)| known == name);
-                found.map(|(_, _, value)| value.to_string()).unwrap_or_default()
-            }));
+            let mut cells = vec![csv_field(&value), run.seed.to_string(), run.outcome.to_string()];
+            for name in &names {
+                match run.measures.iter().find(|(known, ..)| known == name) {
+                    Some((_, _, value)) => cells.push(value.to_string()),
+                    None => cells.push(String::new()),
+                }
+            }
             csv += &(cells.join(",") + "\n");
         }
         csv
@@ -305,7 +324,14 @@ fn measures(resolved: &Resolved, trial: &Trial) -> Vec<(String, &'static str, f6
 
 /// Formats a parameter value as a user would type it.
 fn shown(value: &serde_json::Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_string)
+    match value {
+        serde_json::Value::String(text) => text.clone(),
+        other => other.to_string(),
+    }
+}
+
+fn csv_field(text: &str) -> String {
+    rumormill_core::escape::csv(text).to_string()
 }
 
 #[cfg(test)]

@@ -21,24 +21,29 @@ impl Running {
     /// Returns a simulation's violations. If a periodic check found one, reruns the simulation with a check after every
     /// activation to locate the exact event.
     pub(super) fn violations(&self, report: &Report) -> Vec<Violation> {
-        let coarse = || report.violations.iter().map(recorded).collect();
-        let Some(well_at) = report.well_at else { return coarse() };
+        match self.locate_violations(report) {
+            Some(exact) if !exact.violations.is_empty() => exact.violations.iter().map(recorded).collect(),
+            _ => report.violations.iter().map(recorded).collect(),
+        }
+    }
+
+    /// Reruns a simulation with a check after every activation since the last periodic check that passed. Returns
+    /// `None` if the report is exact already, or the rerun fails or is stopped.
+    fn locate_violations(&self, report: &Report) -> Option<Report> {
+        let last_passed = report.well_at?;
         let mut settings = self.resolved.settings();
         settings.plan = self.file.plan.clone();
-        let checked = Checked { names: &self.file.checks, exactly_from: Some(well_at + 1) };
-        let parameters = &self.resolved.setup.parameters;
-        let Ok(mut again) = self.protocol.simulate_checked(parameters, settings, None, checked) else {
-            return coarse();
-        };
+        let checked = Checked { names: &self.file.checks, exactly_from: Some(last_passed + 1) };
+        let mut rerun =
+            self.protocol.simulate_checked(&self.resolved.setup.parameters, settings, None, checked).ok()?;
         let mut until = Instant::ZERO + SLICE;
-        while again.run_until(until).is_none() {
+        while rerun.run_until(until).is_none() {
             if self.control.is_stopped() {
-                return coarse();
+                return None;
             }
             until = until + SLICE;
         }
-        let exact = again.report().violations;
-        if exact.is_empty() { coarse() } else { exact.iter().map(recorded).collect() }
+        Some(rerun.report())
     }
 
     /// Starts checking the trace properties of a run of real peers. Other properties are not checked.
@@ -58,8 +63,9 @@ impl Running {
             return end;
         }
         if let Outcome::Completed | Outcome::TimeLimit = end.outcome {
-            let emitted = trace_checker.end();
-            emitted.iter().for_each(|event| self.sinks.event(event));
+            for violation in trace_checker.end() {
+                self.sinks.event(&violation);
+            }
             self.control.lock().assessment = Some(Assessment::of_trace(&trace_checker.checker));
         }
         self.file.violations = trace_checker.checker.violations().iter().map(recorded).collect();
@@ -103,7 +109,9 @@ impl OnlineChecker {
         let id = EventId::new(0, FIRST_VIOLATION + self.count);
         self.count += 1;
         let mut event = Event::new(id, time, PeerId(0), Kind::Violated);
-        event.other = (violation.peer > 0).then(|| PeerId(violation.peer.into()));
+        if violation.peer > 0 {
+            event.other = Some(PeerId(violation.peer.into()));
+        }
         event.cause = violation.event;
         event.name = violation.property.clone().into();
         event.text.clone_from(&violation.text);

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rumormill_core::{Parameters, Value};
 use rumormill_experiment::{Problems, Program};
-use rumormill_net::cluster::{Channel, attach};
+use rumormill_net::cluster::{Channel, Sender, attach};
 use rumormill_net::supervisor::{ScratchFolder, serve_peers};
 use rumormill_programs::python::Interpreter;
 use serde::{Deserialize, Serialize};
@@ -15,9 +15,15 @@ use tokio::sync::oneshot;
 
 use super::bundle::{Bundle, unpacked_path};
 use super::shard::Payload;
-use super::{Job, images};
+use super::{Job, Shard, images};
 use crate::Workbench;
 use crate::registry::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};
+
+/// The interval at which an agent reports its progress.
+const REPORT_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The number of runs that the agent's current shard has completed.
+static RUNS: AtomicU64 = AtomicU64::new(0);
 
 /// The coordinator's first message.
 #[derive(Serialize, Deserialize)]
@@ -33,6 +39,7 @@ pub(crate) enum Task {
 pub(super) enum Report {
     /// The number of runs completed so far.
     Progress(u64),
+    /// The shard's result, or the message of its error.
     Done(Result<Payload, String>),
     /// A request for the image that the job knows by this name.
     NeedsImage(String),
@@ -54,7 +61,6 @@ impl Workbench {
             bundle.unpack(scratch.path())?;
             match task {
                 Task::Shards { job, threads, remote_python, .. } => {
-                    let cores = || std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
                     let job: Job = serde_json::from_str(&job)?;
                     let job = job.select_python(remote_python.as_deref()).map(|()| job);
                     self.serve_shards(channel, job, scratch.path(), threads.unwrap_or_else(cores)).await;
@@ -62,8 +68,10 @@ impl Workbench {
                 Task::Peers { python, remote_python, .. } => {
                     // Real peers are not replayed, so a different Python version is acceptable.
                     let python = remote_python.or_else(|| python?.find_equivalent(None).ok());
-                    let localize = |parameters: &mut Parameters| relocate(parameters, scratch.path(), python.clone());
-                    serve_peers(channel, self.peer.binary.clone(), localize).await
+                    serve_peers(channel, self.peer.binary.clone(), |parameters: &mut Parameters| {
+                        relocate(parameters, scratch.path(), python.clone());
+                    })
+                    .await
                 }
             }
             Ok(())
@@ -73,8 +81,8 @@ impl Workbench {
         served
     }
 
+    /// Runs each shard whose number the coordinator sends. If `job` is an error, that is the result of each.
     async fn serve_shards(&self, mut channel: Channel, job: Result<Job, Problems>, copy: &Path, threads: u32) {
-        static RUNS: AtomicU64 = AtomicU64::new(0);
         while let Ok(number) = channel.receiver.recv::<u32>().await {
             // The coordinator now waits for the result, so no shard's number can come between the chunks of an image.
             let needed = job.as_ref().map(|job| job.images.clone()).unwrap_or_default();
@@ -82,40 +90,62 @@ impl Workbench {
             let Ok((fetched, returned)) = fetching.await else { return };
             channel = returned;
             let Channel { sender, receiver } = &mut channel;
-            if let Err(why) = fetched {
-                sender.send(&Report::Done(Err(why))).await;
+            if let Err(error) = fetched {
+                sender.send(&Report::Done(Err(error.to_string()))).await;
                 continue;
             }
-            let (workbench, job, copy, (done, result)) =
-                (self.clone(), job.clone(), copy.to_owned(), oneshot::channel());
-            RUNS.store(0, Ordering::Relaxed);
-            // The cancellation flag is never set, because the agent stops a shard by exiting.
-            std::thread::spawn(move || {
-                let progress = || _ = RUNS.fetch_add(1, Ordering::Relaxed);
-                let never = AtomicBool::new(false);
-                let run = |job| workbench.run_shard_from(&job, number, Some(&copy), threads, &progress, &never);
-                let _ = done.send(job.and_then(run));
-            });
-            let work = async {
-                tokio::pin!(result);
-                let result = loop {
-                    match tokio::time::timeout(Duration::from_millis(500), &mut result).await {
-                        Ok(Ok(Ok(Some(shard)))) => break Ok(shard.payload),
-                        Ok(Ok(Err(problems))) => break Err(problems.to_string()),
-                        Ok(_) => break Err("the shard panicked".into()),
-                        Err(_) => sender.send(&Report::Progress(RUNS.load(Ordering::Relaxed))).await,
-                    }
-                };
-                sender.send(&Report::Done(result)).await;
-            };
+            let result = self.spawn_shard(job.clone(), number, copy, threads);
             // The coordinator sends nothing until it has the result, so `recv` returns only on a disconnect.
             tokio::select! {
                 biased;
-                () = work => {}
+                () = report_until_done(result, sender) => {}
                 _ = receiver.recv::<()>() => return,
             }
         }
     }
+
+    /// Starts a shard on its own thread, from the bundle that is unpacked in `copy`.
+    fn spawn_shard(&self, job: Result<Job, Problems>, number: u32, copy: &Path, threads: u32) -> PendingShard {
+        let workbench = self.clone();
+        let copy = copy.to_owned();
+        let (done, result) = oneshot::channel();
+        RUNS.store(0, Ordering::Relaxed);
+        std::thread::spawn(move || {
+            // The cancellation flag is never set, because the agent stops a shard by exiting.
+            let never = AtomicBool::new(false);
+            let shard =
+                job.and_then(|job| workbench.run_shard_from(&job, number, Some(&copy), threads, &count_run, &never));
+            let _ = done.send(shard);
+        });
+        result
+    }
+}
+
+/// The result of a shard whose thread is running.
+type PendingShard = oneshot::Receiver<Result<Option<Shard>, Problems>>;
+
+fn count_run() {
+    RUNS.fetch_add(1, Ordering::Relaxed);
+}
+
+fn cores() -> u32 {
+    std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32)
+}
+
+/// Sends the coordinator a shard's progress, and finally its result.
+async fn report_until_done(mut pending: PendingShard, sender: &Sender) {
+    let received = loop {
+        match tokio::time::timeout(REPORT_INTERVAL, &mut pending).await {
+            Ok(received) => break received,
+            Err(_) => sender.send(&Report::Progress(RUNS.load(Ordering::Relaxed))).await,
+        }
+    };
+    let result = match received {
+        Ok(Ok(Some(shard))) => Ok(shard.payload),
+        Ok(Err(problems)) => Err(problems.to_string()),
+        Ok(Ok(None)) | Err(_) => Err("the shard panicked".into()),
+    };
+    sender.send(&Report::Done(result)).await;
 }
 
 /// Redirects the run's program to its unpacked copy, and adds this host's Python interpreter to the parameters.
@@ -125,6 +155,8 @@ fn relocate(parameters: &mut Parameters, copy: &Path, python: Option<String>) {
     {
         program.folder = unpacked_path(copy, &program.folder);
         *text = serde_json::to_string(&program).unwrap_or_default();
-        parameters.0.extend(python.map(|name| (INTERPRETER_PARAMETER.into(), Value::Text(name))));
+        if let Some(python) = python {
+            parameters.0.insert(INTERPRETER_PARAMETER.into(), Value::Text(python));
+        }
     }
 }

@@ -80,9 +80,11 @@ fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
     let mut entries: Vec<_> = fs::read_dir(folder).into_iter().flatten().flatten().collect();
     entries.sort_by_key(fs::DirEntry::file_name);
     for entry in entries {
-        match entry.path() {
-            path if entry.file_type().is_ok_and(|kind| kind.is_dir()) => sources(&path, found),
-            path => found.extend(path.extension().is_some_and(|it| it == "rs").then(|| path.clone())),
+        let path = entry.path();
+        if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+            sources(&path, found);
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            found.push(path);
         }
     }
 }
@@ -101,7 +103,9 @@ fn named(experiment: &Experiment, values: &[Values]) -> Vec<PathBuf> {
         let words = program.command.iter().flat_map(|word| word.split(':').next()).map(Path::new);
         named.extend(words.filter(|word| word.is_relative()).map(|word| program.folder.join(word)));
     }
-    crate_of(experiment).iter().for_each(|it| sources(&it.folder.join("src"), &mut named));
+    if let Some(cargo) = crate_of(experiment) {
+        sources(&cargo.folder.join("src"), &mut named);
+    }
     named.retain(|path| path.is_file());
     named
 }
@@ -141,10 +145,14 @@ impl Bundle {
     pub fn of(experiment: &Experiment, values: &[Values]) -> io::Result<Self> {
         let program = experiment.program();
         let containers = Containers::of(experiment)?;
-        let mut bundle = Self { folder: program.as_ref().map(|it| it.folder.clone()), ..Self::default() };
+        let mut bundle = Self { folder: program.as_ref().map(|program| program.folder.clone()), ..Self::default() };
         let mut size = Size::default();
         let mut pending: Vec<PathBuf> = file_of(experiment).into_iter().chain(named(experiment, values)).collect();
-        pending.extend(program.iter().filter(|it| needs_folder(it)).map(|it| it.folder.clone()));
+        if let Some(program) = &program
+            && needs_folder(program)
+        {
+            pending.push(program.folder.clone());
+        }
         // Images travel on their own, and only to the hosts that lack them.
         let archives = program.as_ref().map(archives_of).unwrap_or_default();
         while let Some(path) = pending.pop() {
@@ -159,7 +167,10 @@ impl Bundle {
                 bundle.files.insert(path, (about.permissions().mode() & 0o777 | 0o600, content));
             }
         }
-        if let Some((program, file)) = program.zip(file_of(experiment)).filter(|_| !containers.is_empty()) {
+        if !containers.is_empty()
+            && let Some(program) = program
+            && let Some(file) = file_of(experiment)
+        {
             bundle.files.insert(source_file(&file, &containers.images), (0o600, experiment.source.as_bytes().into()));
             bundle.add_containers(containers, &program.folder, &mut size)?;
         }
@@ -190,6 +201,7 @@ impl Bundle {
         Ok(())
     }
 
+    /// Adds an exact copy of a mount's source, with its links and its modes.
     fn add_mount(&mut self, source: &Path, program_folder: &Path, size: &mut Size) -> io::Result<()> {
         let mut pending = vec![source.to_path_buf()];
         while let Some(path) = pending.pop() {
@@ -212,26 +224,33 @@ impl Bundle {
         Ok(())
     }
 
+    /// Writes the bundle's files below `root`.
     pub fn unpack(&self, root: &Path) -> io::Result<()> {
         for (folder, mode) in &self.mounted_folders {
             let folder = unpacked_path(root, folder);
             fs::create_dir_all(&folder)?;
             fs::set_permissions(&folder, Permissions::from_mode(*mode))?;
         }
-        self.folder.iter().try_for_each(|folder| fs::create_dir_all(unpacked_path(root, folder)))?;
-        self.files.iter().try_for_each(|(path, (mode, content))| {
+        if let Some(folder) = &self.folder {
+            fs::create_dir_all(unpacked_path(root, folder))?;
+        }
+        for (path, (mode, content)) in &self.files {
             let path = unpacked_path(root, path);
             fs::create_dir_all(rumormill_fs::parent(&path))?;
             fs::write(&path, content)?;
-            fs::set_permissions(&path, Permissions::from_mode(*mode))
-        })?;
+            fs::set_permissions(&path, Permissions::from_mode(*mode))?;
+        }
         // Links come last, so that no file is written through one.
-        self.mounted_links.iter().try_for_each(|(link, target)| symlink(target, unpacked_path(root, link)))
+        for (link, target) in &self.mounted_links {
+            symlink(target, unpacked_path(root, link))?;
+        }
+        Ok(())
     }
 }
 
+/// Whether an entry of a program's folder is shipped with it.
 pub(super) fn is_bundled(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let is_excluded = path.is_dir() && (EXCLUDED_FOLDERS.contains(&&*name) || path.join("pyvenv.cfg").exists());
-    !name.starts_with('.') && !is_excluded && path.extension().is_none_or(|it| it != super::EXTENSION)
+    !name.starts_with('.') && !is_excluded && path.extension().is_none_or(|extension| extension != super::EXTENSION)
 }

@@ -22,20 +22,24 @@ const OUTPUTS: [&str; 3] = [super::EXTENSION, "log", "out"];
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Code(BTreeMap<String, String>);
 
+/// The role of a folder, which decides which of its files count as code.
 #[derive(Clone, Copy, PartialEq)]
 enum Scope {
     /// The modules that a Python protocol can import.
     Modules,
     /// The folder in which hosts without an image run.
     Project,
+    /// The source of a container's mount.
     Mount,
 }
 
 impl Scope {
     fn includes(self, path: &Path) -> bool {
         let is_output = OUTPUTS.iter().any(|extension| path.extension().is_some_and(|own| own == *extension));
+        if is_output || path.ends_with("__pycache__") {
+            return false;
+        }
         match self {
-            _ if is_output || path.ends_with("__pycache__") => false,
             Self::Modules => is_bundled(path) && (path.is_dir() || is_python(path)),
             Self::Project => is_bundled(path),
             Self::Mount => !UNMOUNTED_FOLDERS.iter().any(|name| path.ends_with(name)),
@@ -64,7 +68,7 @@ impl Code {
         Ok(code)
     }
 
-    /// Adds the files in `root`, the least deep first. Hosts cannot read an unreadable file either.
+    /// Adds the files in `root`, breadth first. An unreadable file is skipped, since hosts cannot read it either.
     fn add_folder(&mut self, base: &Path, root: PathBuf, scope: Scope) {
         let working_folder = std::env::current_dir().unwrap_or_default();
         let may_have_output = base.join(&root).canonicalize().is_ok_and(|root| working_folder.starts_with(root));
@@ -118,7 +122,9 @@ fn import_roots(program: &Program) -> Vec<PathBuf> {
     // A Python protocol is `file.py` or `file.py:Class`.
     for file in program.command.iter().flat_map(|word| word.split(':').next()).map(Path::new) {
         let file = file.strip_prefix(&program.folder).unwrap_or(file);
-        if let Some(folder) = file.parent().filter(|_| is_python(file)) {
+        if is_python(file)
+            && let Some(folder) = file.parent()
+        {
             let mut root = folder.to_path_buf();
             while program.folder.join(&root).join("__init__.py").is_file() {
                 root.push("..");

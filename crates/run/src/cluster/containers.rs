@@ -4,6 +4,7 @@
 //! folder, from which [`localized`] takes the digest of each image and the copy of each mount.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,6 +17,7 @@ use serde_json::Value;
 /// The table's name in the copy of a program's folder.
 pub(super) const TABLE: &str = ".rumormill-containers.json";
 
+/// The images and mounts of an experiment's hosts. This is the table that a bundle carries.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Containers {
     /// The digest of each image, by its [label](NamedImage::label).
@@ -36,7 +38,8 @@ impl<'a> NamedImage<'a> {
         Some(Self { reference: host["image"].as_str()?, folder: host["image_folder"].as_str().unwrap_or_default() })
     }
 
-    /// Includes the folder, since two Compose files can mean different images by one name.
+    /// Returns the image's name in the table. That includes the folder, since two Compose files can mean different
+    /// images by one name.
     fn label(&self) -> String {
         match self.folder {
             "" | "." => self.reference.into(),
@@ -44,8 +47,10 @@ impl<'a> NamedImage<'a> {
         }
     }
 
-    fn digest(&self, program: &Program) -> Result<String, String> {
-        let image = Cache::of_user()?.open(self.reference, &program.folder.join(self.folder), &mut |_| {})?;
+    fn digest(&self, program: &Program) -> io::Result<String> {
+        let cache = Cache::of_user().map_err(io::Error::other)?;
+        let image =
+            cache.open(self.reference, &program.folder.join(self.folder), &mut |_| {}).map_err(io::Error::other)?;
         Ok(image.digest.clone())
     }
 }
@@ -66,10 +71,13 @@ fn items_mut(list: Option<&mut Value>) -> impl Iterator<Item = &mut Value> {
 
 /// Whether anything can read the program's folder. A host with an image sees only the `files` that it asks for.
 pub(super) fn needs_folder(program: &Program) -> bool {
-    let has_files = |host: &Value| host["files"].as_object().is_some_and(|files| !files.is_empty());
     program.kind != ProgramKind::Servers
         || program.arguments.get("workload").is_some_and(Value::is_string)
         || items(program.arguments.get("hosts")).any(|host| !host["image"].is_string() || has_files(host))
+}
+
+fn has_files(host: &Value) -> bool {
+    host["files"].as_object().is_some_and(|files| !files.is_empty())
 }
 
 impl Containers {
@@ -81,11 +89,18 @@ impl Containers {
         }
         let mut containers = Self::default();
         for host in items(program.arguments.get("hosts")) {
-            if let Some(image) = NamedImage::of(host).filter(|it| !containers.images.contains_key(&it.label())) {
-                containers.images.insert(image.label(), image.digest(&program).map_err(io::Error::other)?);
+            if let Some(image) = NamedImage::of(host)
+                && let Entry::Vacant(unknown) = containers.images.entry(image.label())
+            {
+                unknown.insert(image.digest(&program)?);
             }
-            let sources = items(host.get("mounts")).filter_map(|mount| mount["source"].as_str());
-            containers.mounts.extend(sources.filter(|it| !it.is_empty()).map(|source| (source.into(), source.into())));
+            for mount in items(host.get("mounts")) {
+                if let Some(source) = mount["source"].as_str()
+                    && !source.is_empty()
+                {
+                    containers.mounts.insert(source.into(), source.into());
+                }
+            }
         }
         Ok(containers)
     }

@@ -21,6 +21,19 @@ pub(super) type Images = BTreeMap<String, String>;
 /// The export waits while this many chunks are unsent.
 const QUEUED_CHUNKS: usize = 4;
 
+/// Why an image cannot be brought into this host's cache. A `String` is the cache's own message.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum TransferError {
+    #[error("{0}")]
+    Cache(String),
+    #[error("cannot import {}: {error}; submit the job again", file.display())]
+    MissingExport { file: PathBuf, error: io::Error },
+    #[error("cannot import {}: {why}", file.display())]
+    InvalidExport { file: PathBuf, why: String },
+    #[error(transparent)]
+    Connection(io::Error),
+}
+
 fn export_file(folder: &Path, digest: &str) -> PathBuf {
     folder.join(digest.replace(':', "-"))
 }
@@ -38,21 +51,24 @@ pub(super) fn export_to(folder: &Path, images: &Images) -> io::Result<()> {
 }
 
 /// Imports the images that this host lacks from the exports in `folder`.
-pub(super) fn import_from(folder: &Path, images: &Images) -> Result<(), String> {
+pub(super) fn import_from(folder: &Path, images: &Images) -> Result<(), TransferError> {
     for (name, digest) in images {
-        let cache = Cache::of_user()?;
+        let cache = Cache::of_user().map_err(TransferError::Cache)?;
         if cache.has(digest) {
             continue;
         }
-        let path = export_file(folder, digest);
-        let file = File::open(&path).map_err(|error| format!("{error}; submit the job again"));
-        let imported = file.and_then(|mut file| cache.import(digest, name, &mut file));
-        imported.map_err(|why| format!("cannot import {}: {why}", path.display()))?;
+        let file = export_file(folder, digest);
+        let mut export = match File::open(&file) {
+            Ok(export) => export,
+            Err(error) => return Err(TransferError::MissingExport { file, error }),
+        };
+        cache.import(digest, name, &mut export).map_err(|why| TransferError::InvalidExport { file, why })?;
     }
     Ok(())
 }
 
-/// Answers an agent's [`Report::NeedsImage`]. Returns what ends the agent's shard instead, if anything does.
+/// Answers an agent's [`Report::NeedsImage`]. Returns `None` once the image is sent. If the export fails or the
+/// host is lost, returns the report with which the agent's shard ends.
 pub(super) async fn send(digest: String, sender: &Sender, receiver: &mut Receiver) -> Option<io::Result<Report>> {
     let (upload, mut chunks) = mpsc::channel(QUEUED_CHUNKS);
     let export = tokio::task::spawn_blocking(move || Cache::of_user()?.export(&digest, &mut Upload(upload)));
@@ -73,9 +89,9 @@ pub(super) async fn send(digest: String, sender: &Sender, receiver: &mut Receive
 }
 
 /// Imports the images that this host lacks from its coordinator. Blocks, so it must not run on the runtime's thread.
-pub(super) fn fetch(images: &Images, channel: &mut Channel) -> Result<(), String> {
+pub(super) fn fetch(images: &Images, channel: &mut Channel) -> Result<(), TransferError> {
     for (name, digest) in images {
-        let cache = Cache::of_user()?;
+        let cache = Cache::of_user().map_err(TransferError::Cache)?;
         if cache.has(digest) {
             continue;
         }
@@ -84,13 +100,14 @@ pub(super) fn fetch(images: &Images, channel: &mut Channel) -> Result<(), String
         let imported = cache.import(digest, name, &mut download);
         // The rest of the answer must not be taken for the next message.
         if download.request.is_none() {
-            io::copy(&mut download, &mut io::sink()).map_err(|error| error.to_string())?;
+            io::copy(&mut download, &mut io::sink()).map_err(TransferError::Connection)?;
         }
-        imported?;
+        imported.map_err(TransferError::Cache)?;
     }
     Ok(())
 }
 
+/// The writer of an export, which queues each chunk for sending.
 struct Upload(mpsc::Sender<Vec<u8>>);
 
 impl Write for Upload {
@@ -106,9 +123,11 @@ impl Write for Upload {
     }
 }
 
+/// The reader of an import, which asks the coordinator for the image and receives its chunks.
 struct Download<'a> {
     channel: &'a mut Channel,
-    /// Sent by the first read, under the cache's lock. Of several hosts that share a cache, only one thus asks.
+    /// The request, until the first read sends it. That holds the cache's lock, so of the hosts that share a cache only
+    /// one asks.
     request: Option<Report>,
     chunk: Cursor<Vec<u8>>,
     has_ended: bool,

@@ -70,7 +70,7 @@ pub struct Job {
 
 /// Returns this machine's Python interpreter, if the experiment's protocol is written in Python.
 pub(crate) fn interpreter_of(experiment: &Experiment) -> Option<Interpreter> {
-    experiment.program().filter(|program| program.kind == ProgramKind::Python).and_then(|_| Interpreter::current())
+    if experiment.program()?.kind == ProgramKind::Python { Interpreter::current() } else { None }
 }
 
 impl Workbench {
@@ -121,23 +121,22 @@ impl Workbench {
             let message = format!("the job is of a different build ({}) than this program ({ours})", job.build);
             return Err(Problem::new(message).next("use one executable for all shards and for the merge").into());
         }
-        job.secrets.iter().for_each(|(reference, value)| secrets::remember(reference, value));
-        let text = |path: PathBuf| path.to_string_lossy().into_owned();
-        let originals = [Some(job.experiment.clone()), job.file.clone().map(text)].into_iter().flatten();
-        let shipped = job.file.as_ref().map(|file| bundle::source_file(file, &job.images));
-        let copy = copy.zip(shipped).map(|(root, file)| text(bundle::unpacked_path(root, &file)));
-        let mut names = originals.filter(|_| may_use_original || copy.is_none()).chain(copy.clone());
+        for (reference, value) in &job.secrets {
+            secrets::remember(reference, value);
+        }
         let gallery = self.for_job(job).gallery;
-        let matches_fingerprint = |name: &String| {
-            gallery.find(name).is_ok_and(|found| job.fingerprint_of(&found).is_ok_and(|it| it == job.fingerprint))
-        };
-        let changed = || {
-            let message = format!("the experiment {} is missing, or has changed since the job began", job.experiment);
-            Problem::new(message).next("restore it and the files that it names")
-        };
-        Ok(job.order(names.find(matches_fingerprint).ok_or_else(changed)?))
+        for name in job.experiment_names(copy, may_use_original) {
+            if let Ok(experiment) = gallery.find(&name)
+                && job.fingerprint_of(&experiment).is_ok_and(|fingerprint| fingerprint == job.fingerprint)
+            {
+                return Ok(job.order(name));
+            }
+        }
+        let message = format!("the experiment {} is missing, or has changed since the job began", job.experiment);
+        Err(Problem::new(message).next("restore it and the files that it names").into())
     }
 
+    /// Returns the job as it is sent to other hosts, with its secrets, and the files that go with it.
     pub(super) fn bundle_of(&self, job: &Job, copy: Option<&Path>) -> Result<(Job, Bundle), Problems> {
         let experiment = self.for_job(job).gallery.find(&self.order_of(job, copy, true)?.experiment)?;
         let bundle = Bundle::of(&experiment, &job.all_values(&experiment)).map_err(problem)?;
@@ -153,6 +152,21 @@ impl Workbench {
 impl Job {
     pub(super) fn without_secrets(&self) -> Self {
         Self { secrets: BTreeMap::new(), ..self.clone() }
+    }
+
+    /// Returns the names under which this machine may have the job's experiment, in the order in which they are tried.
+    fn experiment_names(&self, copy: Option<&Path>, may_use_original: bool) -> Vec<String> {
+        let Some(file) = &self.file else { return vec![self.experiment.clone()] };
+        let mut names = Vec::new();
+        if may_use_original || copy.is_none() {
+            names.push(self.experiment.clone());
+            names.push(file.to_string_lossy().into_owned());
+        }
+        if let Some(root) = copy {
+            let shipped = bundle::source_file(file, &self.images);
+            names.push(bundle::unpacked_path(root, &shipped).to_string_lossy().into_owned());
+        }
+        names
     }
 
     /// Splits the job into `shards` shards, some of which may be empty.
@@ -189,10 +203,15 @@ impl Job {
 
     /// Returns the seeds of a search's shard (1-based), or `None` if the shard is empty.
     pub(super) fn seeds_of(&self, shard: u32) -> Option<RangeInclusive<u64>> {
-        let (first, count) = (u128::from(*self.seeds.start()), u128::from(self.seeds.end() - self.seeds.start()) + 1);
-        let [start, end] =
-            [shard - 1, shard].map(|shard| first + (count * u128::from(shard)).div_ceil(self.shards.into()));
-        (start < end).then(|| start as u64..=(end - 1) as u64)
+        let start = self.first_seed_after(shard - 1);
+        let end = self.first_seed_after(shard);
+        if start < end { Some(start as u64..=(end - 1) as u64) } else { None }
+    }
+
+    /// Returns the first seed that follows those of the first `shards` shards. After the last, that may exceed `u64`.
+    fn first_seed_after(&self, shards: u32) -> u128 {
+        let count = u128::from(self.seeds.end() - self.seeds.start()) + 1;
+        u128::from(*self.seeds.start()) + (count * u128::from(shards)).div_ceil(self.shards.into())
     }
 
     /// Selects the job's Python version for this process, because the same seed can behave differently across versions.
@@ -217,9 +236,13 @@ impl Job {
     /// Returns every combination of parameter values that the job runs.
     fn all_values(&self, experiment: &Experiment) -> Vec<Values> {
         let Work::Sweep { parameter, points } = &self.work else { return experiment.variants(&self.values) };
-        let with =
-            |point: &serde_json::Value| self.values.clone().into_iter().chain([(parameter.clone(), point.clone())]);
-        points.iter().map(|point| with(point).collect()).collect()
+        let mut all = Vec::new();
+        for point in points {
+            let mut values = self.values.clone();
+            values.insert(parameter.clone(), point.clone());
+            all.push(values);
+        }
+        all
     }
 
     fn fingerprint_of(&self, experiment: &Experiment) -> Result<String, Problems> {

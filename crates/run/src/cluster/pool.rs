@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use rumormill_experiment::Problems;
-use rumormill_net::cluster::{Agent, Channel, Cluster, with_advice};
+use rumormill_net::cluster::{Agent, Channel, Cluster, Sender, with_advice};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -53,25 +53,28 @@ impl Workbench {
         cancel: &AtomicBool,
     ) -> Result<(), Problems> {
         let (job, bundle) = self.bundle_of(&results.job, copy)?;
-        let (job, remote_python) = (serde_json::to_string(&job).map_err(problem)?, cluster.remote_python.clone());
-        let task = Task::Shards { job, threads: cluster.cpus, bundle, remote_python };
-        let cancelled = async || {
-            while !cancel.load(Ordering::Relaxed) {
-                tokio::time::sleep(TICK).await;
-            }
-        };
-        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(problem)?.block_on(async {
+        let job = serde_json::to_string(&job).map_err(problem)?;
+        let task = Task::Shards { job, threads: cluster.cpus, bundle, remote_python: cluster.remote_python.clone() };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(problem)?;
+        runtime.block_on(async {
             let (agents, launchers) = tokio::select! {
                 connected = cluster.connect(&self.peer.binary) => connected.map_err(problem)?,
-                () = cancelled() => return Ok(()),
+                () = cancelled(cancel) => return Ok(()),
             };
             let dispatched = tokio::select! {
                 dispatched = dispatch_shards(agents, &task, results, watch) => dispatched,
-                () = cancelled() => Ok(()),
+                () = cancelled(cancel) => Ok(()),
             };
             launchers.finish().await;
             dispatched
         })
+    }
+}
+
+/// Completes once `cancel` is set.
+async fn cancelled(cancel: &AtomicBool) {
+    while !cancel.load(Ordering::Relaxed) {
+        tokio::time::sleep(TICK).await;
     }
 }
 
@@ -95,18 +98,33 @@ async fn listen(host: String, channel: Channel, images: Images, reports: mpsc::S
     }
 }
 
+/// A host whose agent is still connected.
+struct Worker {
+    sender: Sender,
+    /// The shard that the agent is running, or `None` if it is idle.
+    shard: Option<RunningShard>,
+}
+
+#[derive(Clone, Copy)]
+struct RunningShard {
+    number: u32,
+    /// The number of its runs that are complete.
+    runs: u64,
+}
+
+/// Gives each idle agent a missing shard, and collects the results until none is missing.
 async fn dispatch_shards(
     agents: Vec<Agent>,
     task: &Task,
     results: &mut Results,
     watch: &dyn Fn(JobEvent<'_>),
 ) -> Result<(), Problems> {
-    let ((report_sender, mut reports), mut readers) = (mpsc::channel(agents.len()), JoinSet::new());
-    // For each live host: its sender, its current shard, and the number of runs completed in that shard.
-    let mut hosts = BTreeMap::new();
+    let (report_sender, mut reports) = mpsc::channel(agents.len());
+    let mut readers = JoinSet::new();
+    let mut workers = BTreeMap::new();
     for Agent { host, channel, .. } in agents {
         channel.sender.send(task).await;
-        hosts.insert(host.clone(), (channel.sender.clone(), None::<(u32, u64)>));
+        workers.insert(host.clone(), Worker { sender: channel.sender.clone(), shard: None });
         readers.spawn(listen(host, channel, results.job.images.clone(), report_sender.clone()));
     }
     loop {
@@ -114,31 +132,38 @@ async fn dispatch_shards(
         if waiting.is_empty() {
             return Ok(());
         }
-        let running: BTreeMap<u32, u64> = hosts.values().filter_map(|(_, shard)| *shard).collect();
+        let running: BTreeMap<u32, u64> =
+            workers.values().filter_map(|worker| worker.shard).map(|shard| (shard.number, shard.runs)).collect();
         watch(JobEvent::Progress(results.progress(|number| running.get(&number).copied().unwrap_or(0))));
         waiting.retain(|number| !running.contains_key(number));
-        for ((sender, shard), number) in hosts.values_mut().filter(|(_, shard)| shard.is_none()).zip(waiting) {
-            *shard = Some((number, 0));
-            sender.send(&number).await;
+        let idle = workers.values_mut().filter(|worker| worker.shard.is_none());
+        for (worker, number) in idle.zip(waiting) {
+            worker.shard = Some(RunningShard { number, runs: 0 });
+            worker.sender.send(&number).await;
         }
+
         let Some((host, report)) = reports.recv().await else { return Ok(()) };
-        let is_last = hosts.len() == 1;
-        match (report, hosts.get_mut(&host).map(|(_, shard)| shard)) {
-            (Ok(Report::Progress(runs)), Some(Some((_, before)))) => *before = runs,
-            (Ok(Report::Done(payload)), Some(shard @ &mut Some((number, _)))) => {
-                let failed = |why: String| problem(format!("shard {number} on {host}: {}", with_advice(&why)));
-                results.insert(number, payload.map_err(failed)?);
-                *shard = None;
+        match report {
+            Ok(Report::Progress(runs)) => {
+                if let Some(Worker { shard: Some(shard), .. }) = workers.get_mut(&host) {
+                    shard.runs = runs;
+                }
             }
-            (Ok(Report::NeedsImage(image)), _) => watch(JobEvent::CopyingImage { image: &image, host: &host }),
-            (Ok(_), _) => {}
-            (Err(error), _) if is_last => {
-                return Err(problem(format!(
-                    "{host} was lost ({error}), and no other host is left; there is no result"
-                )));
+            Ok(Report::Done(result)) => {
+                let Some(worker) = workers.get_mut(&host) else { continue };
+                let Some(RunningShard { number, .. }) = worker.shard.take() else { continue };
+                match result {
+                    Ok(payload) => results.insert(number, payload),
+                    Err(why) => return Err(problem(format!("shard {number} on {host}: {}", with_advice(&why)))),
+                }
             }
-            (Err(error), _) => {
-                hosts.remove(&host);
+            Ok(Report::NeedsImage(image)) => watch(JobEvent::CopyingImage { image: &image, host: &host }),
+            Err(error) if workers.len() == 1 => {
+                let message = format!("{host} was lost ({error}), and no other host is left; there is no result");
+                return Err(problem(message));
+            }
+            Err(error) => {
+                workers.remove(&host);
                 watch(JobEvent::Note(&format!("{host} was lost ({error}); the other hosts take over its work")));
             }
         }

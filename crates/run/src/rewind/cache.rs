@@ -94,7 +94,7 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
     /// Returns the largest number of activations between consecutive checkpoints, and the total number of activations.
     #[cfg(test)]
     pub fn longest_replay(&self) -> (u64, u64) {
-        let runs = self.cache.checkpoints.iter().map(|clone| &clone.run).chain([&self.cache.front]);
+        let runs = self.cache.checkpoints.iter().map(|checkpoint| &checkpoint.run).chain([&self.cache.front]);
         let events: Vec<u64> = runs.map(Run::events).collect();
         (events.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0), self.cache.front.events())
     }
@@ -144,7 +144,10 @@ impl Cache {
 
     /// Returns a replay that tracks `peer`'s state, from checkpoint `place` or, without checkpoints, from time zero.
     fn resume(&self, place: usize, peer: u32) -> Option<Run> {
-        let mut run = self.restart.as_ref().map_or_else(|| Some(self.checkpoints[place].run.clone()), |it| it())?;
+        let mut run = match &self.restart {
+            Some(restart) => restart()?,
+            None => self.checkpoints[place].run.clone(),
+        };
         run.watch(peer);
         Some(run)
     }
@@ -161,7 +164,7 @@ impl Cache {
                 At::Event(_) => latest,
             };
             self.ended = self.front.run_some(until, self.interval);
-            let last = self.checkpoints.last().map_or(0, |clone| clone.run.events());
+            let last = self.checkpoints.last().map_or(0, |checkpoint| checkpoint.run.events());
             if self.front.events() >= last + self.interval {
                 self.checkpoints.push(Checkpoint { bytes: self.bytes(), run: self.front.clone() });
                 self.thin_out();
@@ -173,19 +176,26 @@ impl Cache {
     fn bytes(&self) -> u64 {
         let step = (self.peers / SAMPLE).max(1);
         let sample = (1..=self.peers).step_by(step as usize).filter_map(|peer| self.front.erased_state(peer));
-        let encoded = sample.map(|state| (self.encoded_bytes)(state).unwrap_or(0) as u64);
-        let (count, sum) = encoded.fold((0, 0), |(count, sum), bytes| (count + 1, sum + bytes));
+        let mut count = 0;
+        let mut sum = 0;
+        for state in sample {
+            count += 1;
+            sum += (self.encoded_bytes)(state).unwrap_or(0) as u64;
+        }
         let messages = self.front.status().messages;
         let in_flight = (messages.sent + messages.duplicated).saturating_sub(messages.delivered + messages.dropped);
         let each = self.state_bytes as u64 + 64 + 2 * sum / u64::max(count, 1);
         u64::from(self.peers) * (each + 96) + in_flight * 64
     }
 
+    fn has_too_many_checkpoints(&self) -> bool {
+        let bytes: u64 = self.checkpoints.iter().map(|checkpoint| checkpoint.bytes).sum();
+        self.checkpoints.len() > CHECKPOINTS_MAX || bytes > BYTES_MAX
+    }
+
+    /// Drops every other checkpoint and doubles their interval, until they are within the limits.
     fn thin_out(&mut self) {
-        let too_many = |checkpoints: &[Checkpoint]| {
-            checkpoints.len() > CHECKPOINTS_MAX || checkpoints.iter().map(|clone| clone.bytes).sum::<u64>() > BYTES_MAX
-        };
-        while self.checkpoints.len() > 1 && too_many(&self.checkpoints) {
+        while self.checkpoints.len() > 1 && self.has_too_many_checkpoints() {
             let mut place = 0;
             self.checkpoints.retain(|_| {
                 place += 1;
@@ -198,15 +208,10 @@ impl Cache {
     /// Replays up to `at` while watching `peer`. Also returns the event, if `at` refers to one.
     fn seek(&mut self, peer: u32, at: At, latest: Instant) -> Result<(Run, Option<Found>), RewindError> {
         self.reach(at, latest);
-        let lies_before = |run: &Run| match at {
-            At::Time(time) => run.now() <= time,
-            At::Event(event) => EventId::new(event.peerid(), run.recorded(event.peerid())) < event,
-        };
-        let nearest = self.checkpoints.iter().rposition(|clone| lies_before(&clone.run)).unwrap_or(0);
-        let events = self.checkpoints.get(nearest).map_or(0, |clone| clone.run.events());
-        let is_nearer = |run: &Run| lies_before(run) && run.events() >= events;
+        let nearest = self.checkpoints.iter().rposition(|checkpoint| can_reach(&checkpoint.run, at)).unwrap_or(0);
+        let events = self.checkpoints.get(nearest).map_or(0, |checkpoint| checkpoint.run.events());
         let mut run = match self.cursor.take() {
-            Some((watched, run)) if watched == peer && is_nearer(&run) => run,
+            Some((watched, run)) if watched == peer && can_reach(&run, at) && run.events() >= events => run,
             _ => self.resume(nearest, peer).ok_or(RewindError::Restart)?,
         };
         let found = match at {
@@ -224,12 +229,24 @@ impl Cache {
         if let Some(before) = run.erased_before() {
             return (self.tree)(before);
         }
-        let activations = Some(run.activations(peer)).filter(|count| *count > 0)?;
-        let place = self.checkpoints.iter().rposition(|clone| clone.run.activations(peer) < activations).unwrap_or(0);
+        let activations = run.activations(peer);
+        if activations == 0 {
+            return None;
+        }
+        let place =
+            self.checkpoints.iter().rposition(|checkpoint| checkpoint.run.activations(peer) < activations).unwrap_or(0);
         let until = self.checkpoints.get(place + 1).map_or(run.now(), |next| next.run.now().min(run.now()));
         let mut earlier = self.resume(place, peer)?;
         earlier.run_until(until);
         earlier.erased_before().and_then(self.tree)
+    }
+}
+
+/// Whether a replay gets to `at` by running forward.
+fn can_reach(run: &Run, at: At) -> bool {
+    match at {
+        At::Time(time) => run.now() <= time,
+        At::Event(_) => !has_passed(run, at),
     }
 }
 

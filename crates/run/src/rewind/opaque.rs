@@ -23,17 +23,22 @@ pub(crate) fn rerunning<P: Simulate>(
         let (config, settings) = prepare()?;
         Ok(Retrace::copying_with::<P>(config, settings, |state| Dynamic::new(Viewed(view::<P>(state.as_any()))))?)
     };
-    let tree = |state: &dyn Any| {
-        let tree = state.downcast_ref().map_or_else(|| view::<P>(state), |Viewed(tree)| tree.clone());
-        tree.or_else(|| Some(Tree::leaf("implement Launch::debug_view to see it")))
-    };
-    let mut cache = Cache::new(start()?, tree);
+    let mut cache = Cache::new(start()?, tree_of::<P>);
     cache.restart = Some(Box::new(move || start().ok()));
     cache.capture = Some(Box::new(move |until, sink| {
         let (config, settings) = prepare_capture().ok()?;
         Retrace::<P>::capture::<P>(config, settings, until, sink).ok()
     }));
     Ok(Box::new(cache))
+}
+
+/// Returns the display tree of a live state, or of one that was saved as [`Viewed`].
+fn tree_of<P: Simulate>(state: &dyn Any) -> Option<Tree> {
+    let tree = match state.downcast_ref() {
+        Some(Viewed(saved)) => saved.clone(),
+        None => view::<P>(state),
+    };
+    Some(tree.unwrap_or_else(|| Tree::leaf("implement Launch::debug_view to see it")))
 }
 
 /// A display tree of a peer's state, saved in place of a clone. It implements `Protocol` only to fit into a `Dynamic`.

@@ -117,8 +117,13 @@ impl Seen {
     }
 }
 
+/// Returns the listed items, and the number of those that the list leaves out.
 fn listed(list: Listed<Pending>) -> (Vec<Waiting>, u64) {
-    let waiting = |pending: Pending| Waiting {
+    (list.items.into_iter().map(waiting).collect(), list.more)
+}
+
+fn waiting(pending: Pending) -> Waiting {
+    Waiting {
         at: pending.at.map(Instant::as_secs_f64),
         what: match pending.what {
             What::Timer => "timer",
@@ -129,17 +134,26 @@ fn listed(list: Listed<Pending>) -> (Vec<Waiting>, u64) {
         kind: pending.name,
         text: pending.text,
         bytes: pending.bytes,
-    };
-    (list.items.into_iter().map(waiting).collect(), list.more)
+    }
 }
 
 fn disk(disk: DiskView) -> Disk {
-    let entry = |entry: rumormill_sim::DiskEntry| DiskEntry {
+    Disk {
+        entries: disk.entries.items.into_iter().map(disk_entry).collect(),
+        bytes: disk.bytes,
+        more: disk.entries.more,
+    }
+}
+
+fn disk_entry(entry: rumormill_sim::DiskEntry) -> DiskEntry {
+    DiskEntry {
         key: bytes_text(&entry.key),
         bytes: entry.value.as_ref().map_or(0, Vec::len),
-        value: entry.value.as_ref().map_or_else(|| "removed".into(), |value| bytes_text(value)),
+        value: match &entry.value {
+            Some(value) => bytes_text(value),
+            None => "removed".into(),
+        },
         durable: entry.durable_at.is_none(),
         durable_at: entry.durable_at.map(Instant::as_secs_f64),
-    };
-    Disk { entries: disk.entries.items.into_iter().map(entry).collect(), bytes: disk.bytes, more: disk.entries.more }
+    }
 }
