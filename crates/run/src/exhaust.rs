@@ -41,8 +41,13 @@ impl Workbench {
         let prepared = Prepared::new(self, &request, Variants::new(vec![resolved]))?;
         let check = Exhaustive::of(prepared.search()?.watch(progress, cancel));
         let verdict = configure(check).run().map_err(Problem::new)?;
-        let saved = verdict.counterexample.as_ref().map(|found| prepared.save(found, &request.failures));
-        let unsaved = saved.as_ref().and_then(|saved| saved.as_ref().err()).map(ToString::to_string);
-        Ok(Exhausted { verdict, saved: saved.and_then(Result::ok), unsaved })
+        let mut exhausted = Exhausted { verdict, saved: None, unsaved: None };
+        if let Some(found) = &exhausted.verdict.counterexample {
+            match prepared.save(found, &request.failures) {
+                Ok(saved) => exhausted.saved = Some(saved),
+                Err(problem) => exhausted.unsaved = Some(problem.to_string()),
+            }
+        }
+        Ok(exhausted)
     }
 }
