@@ -1,11 +1,11 @@
-//! The former name of an experiment parameter has the same effect as the current one.
+//! A stored experiment that declares the former names of its parameters runs as it did.
 
 use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
 
-use crate::support::{folder, only_entry, run};
+use crate::support::{folder, run};
 
 /// Triples of a protocol, flags that shorten its run, and its renamed parameters. Each parameter is written as
 /// `old_name>new_name=value`, with a value that differs from the default.
@@ -34,7 +34,7 @@ fn json(directory: &Path, line: &str) -> Value {
 }
 
 #[test]
-fn parameter_aliases_work_in_flags_and_old_files() {
+fn a_stored_experiment_may_declare_the_former_names() {
     let directory = folder();
     let listed = json(directory.path(), "list");
     let digest = |arguments: String| {
@@ -56,32 +56,6 @@ fn parameter_aliases_work_in_flags_and_old_files() {
         fs::write(directory.path().join("older.star"), older).unwrap();
         let expected = digest(format!("{experiment} {current_flags}"));
         assert_ne!(digest(format!("{experiment} {options}")), expected, "{experiment}");
-        assert_eq!(digest(format!("{experiment} {former_flags}")), expected, "{experiment}");
         assert_eq!(digest(format!("older.star {former_flags}")), expected, "{experiment}");
     }
-}
-
-#[test]
-fn parameter_aliases_work_in_sweeps_searches_and_branches() {
-    let directory = folder();
-    json(directory.path(), "run raft --sweep lines=1,2");
-    json(directory.path(), "explore raft --lines 3 --seeds 1..1 --no-guidance");
-    json(directory.path(), "run raft --lines 20 --record runs");
-    let parent = only_entry(&directory.path().join("runs"));
-    let parent = parent.file_name().unwrap().to_str().unwrap();
-    let digest = |change: &str| {
-        let line = format!("branch {parent} --at 1s --time-limit 2s --no-record {change}");
-        json(directory.path(), &line)["digest"].as_str().unwrap().to_string()
-    };
-    let expected = digest("--set bug=forgets-votes");
-    assert_ne!(digest(""), expected);
-    assert_eq!(digest("--set flaw=forgets-votes"), expected);
-    assert_eq!(digest("--fault set(flaw='forgets-votes')"), expected);
-}
-
-#[test]
-fn setting_both_parameter_and_alias_is_rejected() {
-    run(folder().path(), ["run", "raft", "--lines=1", "--entries=2"])
-        .expect(2)
-        .expect_stderr(&["former name of entries"]);
 }

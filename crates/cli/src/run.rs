@@ -157,7 +157,7 @@ pub(crate) fn pace_for_watching(order: &mut Order, experiment: &Experiment) {
     let options: Vec<String> =
         paced.iter().map(|(name, value)| format!("--{} {value}", name.replace('_', "-"))).collect();
     let options = options.join(" ");
-    let chosen = experiment.with_current_names(&order.values);
+    let chosen = &order.values;
     if order.time_limit.is_none() && !paced.keys().any(|name| chosen.contains_key(name)) {
         output::note(&format!("so that there is time to watch, this run has {options}"));
         order.values.extend(paced);
@@ -298,9 +298,9 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
 fn overrides(resolved: &Resolved) -> Vec<String> {
     let Resolved { order, experiment, .. } = resolved;
     let mut changes = Vec::new();
-    for (name, value) in experiment.with_current_names(&order.values) {
-        let value = output::unquoted(&value);
-        match experiment.parameter(&name).map(|parameter| output::unquoted(&parameter.default)) {
+    for (name, value) in &order.values {
+        let value = output::unquoted(value);
+        match experiment.parameter(name).map(|parameter| output::unquoted(&parameter.default)) {
             Some(saved) if saved == value => {}
             Some(saved) => changes.push(format!("set {name} to {value} instead of {saved}")),
             None => changes.push(format!("set {name} to {value}")),

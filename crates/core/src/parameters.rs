@@ -1,6 +1,5 @@
-//! Reads optional parameters with their defaults, and resolves the former names of renamed parameters.
+//! Reads optional parameters with their defaults, also under the names that stored experiments have.
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -40,27 +39,6 @@ pub fn declared_name<'a>(parameters: &Parameters, name: &'a str) -> &'a str {
     let has = |name: &str| parameters.0.contains_key(name);
     let former = RENAMED.iter().find(|&&(former, current)| current == name && has(former) && !has(current));
     former.map_or(name, |&(former, _)| former)
-}
-
-/// Maps a former parameter name to its current name, if only the current name is declared.
-#[must_use]
-pub fn current_name(name: &str, is_declared: impl Fn(&str) -> bool) -> Option<&'static str> {
-    let found = RENAMED.iter().find(|&&(former, current)| former == name && is_declared(current));
-    found.filter(|_| !is_declared(name)).map(|&(_, current)| current)
-}
-
-/// Renames keys from former parameter names to current ones. If both are present, keeps both, so that validation
-/// rejects the former name instead of silently dropping a value.
-#[must_use]
-pub fn with_current_names<T: Clone>(
-    values: &BTreeMap<String, T>,
-    is_declared: impl Fn(&str) -> bool,
-) -> BTreeMap<String, T> {
-    let renamed = values.iter().map(|(name, value)| {
-        let current = current_name(name, &is_declared).filter(|current| !values.contains_key(*current));
-        (current.unwrap_or(name).to_string(), value.clone())
-    });
-    renamed.collect()
 }
 
 /// Returns a boolean parameter, or false if it is absent.

@@ -190,16 +190,9 @@ impl Experiment {
     /// combination of the file's `explore` values for the remaining parameters.
     #[must_use]
     pub fn variants(&self, chosen: &Values) -> Vec<Values> {
-        let chosen = self.with_current_names(chosen);
         let explore = language::define(&self.file(), &self.source).map(|definition| definition.explore);
         let open = explore.into_iter().flatten().filter(|(name, _)| !chosen.contains_key(name));
         combinations::of(&chosen, &Vec::from_iter(open))
-    }
-
-    /// Returns `values` with deprecated parameter names replaced by the names that the file declares.
-    #[must_use]
-    pub fn with_current_names(&self, values: &Values) -> Values {
-        rumormill_core::parameters::with_current_names(values, |name| self.parameter(name).is_some())
     }
 
     /// Returns the parameter with this name.

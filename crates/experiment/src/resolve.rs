@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path};
 use std::time::Duration;
 
-use rumormill_core::parameters::current_name;
 use rumormill_core::plan::{Fault, Latency, Network, Peers, Plan, Timed};
 use rumormill_core::{MAX_PEERS, Parameters, Topology, Value};
 
@@ -77,7 +76,7 @@ impl Experiment {
     }
 
     fn resolve_noting(&self, chosen: &Values, notes: &mut Notes) -> Result<Setup, Problems> {
-        let parameters = self.parameters(&self.with_current_names(chosen))?;
+        let parameters = self.parameters(chosen)?;
         let peers = parameters.peers().map_err(|error| Problem::field("peers", error.to_string()))?;
         let file = self.file();
         let mut scenario = language::scenario(&file, &self.source, &parameters.0)?;
@@ -111,10 +110,6 @@ impl Experiment {
     fn parameters(&self, chosen: &Values) -> Result<Parameters, Problems> {
         let mut problems = Vec::new();
         for name in chosen.keys().filter(|name| self.parameter(name).is_none()) {
-            if let Some(current) = current_name(name, |name| self.parameter(name).is_some()) {
-                problems.push(Problem::field(name, format!("is the former name of {current}")).next("set only one"));
-                continue;
-            }
             let known = Vec::from_iter(self.parameters.iter().map(|parameter| parameter.name.as_str()));
             problems.push(Problem::unknown_parameter(name, &self.name, &known));
         }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::rewind::At;
-use rumormill_core::parameters::with_current_names;
 use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::{Instant, Parameters, Value};
 use rumormill_sim::SettingsError;
@@ -56,13 +55,12 @@ impl Workbench {
             setup.stop.time_limit = time_limit;
         }
         let planned = setup.plan.faults.len();
-        let values = with_current_names(&change.values, |name| parent.parameters.0.contains_key(name));
-        let parameters = changed(&experiment, parent, &values)?;
+        let parameters = changed(&experiment, parent, &change.values)?;
         if !parameters.0.is_empty() {
             setup.plan.faults.push(Timed { at, fault: Fault::Set { parameters } });
         }
         for fault in &change.faults {
-            setup.plan.faults.push(Timed { at, fault: renamed(fault.clone(), &parent.parameters) });
+            setup.plan.faults.push(Timed { at, fault: fault.clone() });
         }
         let order = Order {
             values: values_of(parent),
@@ -105,14 +103,6 @@ impl Workbench {
         let at = simulation.fault_time(At::Time(Instant::ZERO + after), Instant::MAX);
         at.map(|at| at.since(Instant::ZERO)).map_err(|error| Problem::field("at", error.to_string()))
     }
-}
-
-/// Replaces deprecated parameter names in a fault with the names that the run uses.
-pub(crate) fn renamed(mut fault: Fault, of_run: &Parameters) -> Fault {
-    if let Fault::Set { parameters } = &mut fault {
-        parameters.0 = with_current_names(&parameters.0, |name| of_run.0.contains_key(name));
-    }
-    fault
 }
 
 /// Rebuilds the experiment from the parent's run file, because the experiment file may have changed.

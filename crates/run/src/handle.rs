@@ -172,7 +172,6 @@ impl RunController {
     /// # Errors
     /// When the fault is invalid for this run, or the run has ended.
     pub fn inject(&self, fault: Fault) -> Result<Timed, InjectError> {
-        let fault = crate::branch::renamed(fault, &self.settings.parameters);
         self.check(&fault)?;
         let answer = self.control.request_fault(fault)?;
         match answer.recv_timeout(INJECT_TIMEOUT) {

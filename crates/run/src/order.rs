@@ -246,7 +246,7 @@ impl Resolved {
 /// Completes the request's values with the defaults that depend on the seed or on the protocol, and resolves the
 /// experiment with them.
 fn resolve_values(experiment: &Experiment, order: &mut Order, protocol: &dyn Runnable) -> Result<Setup, Problems> {
-    let typed = experiment.with_current_names(&order.values);
+    let typed = std::mem::take(&mut order.values);
     order.values = experiment.with_seeded_draws(&typed, order.seed);
     let mut setup = match experiment.resolve(&order.values) {
         Ok(setup) => setup,

@@ -147,7 +147,7 @@ impl Workbench {
 
     fn sets_unknown_parameter(&self, order: &Order) -> bool {
         let Ok(experiment) = self.gallery.find(&order.experiment) else { return false };
-        experiment.with_current_names(&order.values).keys().any(|name| experiment.parameter(name).is_none())
+        order.values.keys().any(|name| experiment.parameter(name).is_none())
     }
 
     /// Runs a sweep: simulations on `threads` threads, real processes one run at a time. `progress` is called after

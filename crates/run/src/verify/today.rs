@@ -129,7 +129,7 @@ fn doubt_or_error(doubt: Option<String>, error: Problems) -> Result<Verified, Pr
 
 /// Returns the request of the search that found the failure, with these values and then the user's options on top.
 fn order_of(task: &Task<'_>, found_by: &FoundBy, values: &Values, current: &Experiment) -> Order {
-    let mut values = current.with_current_names(values);
+    let mut values = values.clone();
     values.retain(|name, _| current.parameter(name).is_some());
     values.extend(task.order.values.clone());
     let check = match (found_by.check.clone(), task.order.check.clone()) {
