@@ -1,4 +1,4 @@
-//! A failing run after shrinking, and how it is told.
+//! A failing run after shrinking, with its explanation.
 
 use std::fmt;
 use std::time::Duration;
@@ -17,10 +17,10 @@ use crate::search::neighbours::Neighbourhood;
 use crate::search::origin::Origin;
 use crate::{Report, Settings};
 
-/// The variable that adds all steps to the message of a failing test.
+/// The environment variable that adds all steps to the message of a failing test.
 const STEPS: &str = "RUMORMILL_STEPS";
 
-/// The lines that a test adds to a screen.
+/// The number of lines that a failing test prints besides the counterexample. Both must fit on one screen.
 const TEST_LINES: usize = 6;
 
 /// A failing run after shrinking. Its plan has no adaptive faults.
@@ -44,20 +44,20 @@ pub struct Counterexample {
     pub tries: u32,
     /// Whether the run is a local minimum: no single shrinking step preserves the failure.
     pub is_minimal: bool,
-    /// Whether the time budget or a cancellation has ended its shrinking.
+    /// Whether the time budget or a cancellation has ended the shrinking.
     #[serde(default)]
     pub is_cut_short: bool,
     /// For a failure found by branching, the time at which the run diverged from its seed's passing run.
     pub branched_at: Option<Duration>,
 }
 
-/// What a plan does to a system. A restart or a healing is part of its fault.
+/// The size of a plan. A restart or the healing of a link counts as a part of the fault that it ends.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Tally {
-    /// The faults.
+    /// The number of faults.
     pub faults: usize,
-    /// The clients' calls and other requests, without the final reads.
+    /// The number of the clients' calls and other requests, without the final reads.
     pub operations: usize,
     /// Whether the clients make further calls after the last fault.
     pub has_final_reads: bool,
@@ -67,12 +67,17 @@ impl Tally {
     /// Counts the entries of a concrete plan.
     #[must_use]
     pub fn of(plan: &Plan) -> Self {
-        let count = |is_one: fn(&Fault) -> bool| plan.faults.iter().filter(|timed| is_one(&timed.fault)).count();
-        Self {
-            faults: count(|fault| !is_input(fault) && !is_recovery(fault) && *fault != Fault::DropInFlight),
-            operations: count(|fault| matches!(fault, Fault::Request { .. })),
-            has_final_reads: plan.final_reads().is_some(),
+        let mut tally = Self { has_final_reads: plan.final_reads().is_some(), ..Self::default() };
+        for timed in &plan.faults {
+            let fault = &timed.fault;
+            if !is_input(fault) && !is_recovery(fault) && *fault != Fault::DropInFlight {
+                tally.faults += 1;
+            }
+            if matches!(fault, Fault::Request { .. }) {
+                tally.operations += 1;
+            }
         }
+        tally
     }
 }
 
@@ -115,7 +120,7 @@ impl Counterexample {
         }
     }
 
-    /// Tells a failure for which no time is left, without running it again.
+    /// Describes a failure for which no time is left, without running it again.
     pub(crate) fn as_found(subject: &Subject, failed: FailedRun) -> Self {
         let FailedRun { settings, report, reason, names, branched_at } = failed;
         let story = subject.story(&settings, &report, names, &|| true, &|| true);
@@ -123,8 +128,8 @@ impl Counterexample {
         Self { reason, is_minimal: false, is_cut_short: true, branched_at, ..found }
     }
 
-    /// Explains what a search has found in half of `time`, and measures its neighbours in the rest. Even without time, a
-    /// short run is repeated to tell its steps, until `is_late`.
+    /// Explains what a search has found in the first half of `time`, and measures its neighbours in the rest. Even with
+    /// no time left, a short run is repeated to list its steps, until `is_late` returns true.
     pub(crate) fn explained(
         search: &Search<'_>,
         failed: FailedRun,
@@ -133,17 +138,20 @@ impl Counterexample {
     ) -> Self {
         let FailedRun { settings, report, reason, names, branched_at } = failed;
         let subject = &search.subject;
-        let [is_half_over, is_over] = [2, 1].map(|parts| rounds::deadline(search, time.map(|time| time / parts)));
+        let is_half_over = rounds::deadline(search, time.map(|time| time / 2));
+        let is_over = rounds::deadline(search, time);
         let story = subject.story(&settings, &report, names, &is_half_over, is_late);
         let mut found = Self { branched_at, ..Self::with_story(subject, settings, report, story) };
         if found.report.outcome != Outcome::Violated {
             found.reason = reason;
         }
+
         let mut case = Case::of(subject, &found.settings, &found.report, &found.reason);
         let latency = search.settings_of(found.settings.seed).plan.network.latency;
         if !is_late() {
             case.neighbours = Neighbourhood::measure(subject, &found.settings, latency, &is_over);
         }
+        // A new search for the failure starts from the random faults of this one, on the shrunk cluster.
         let mut origin = Settings { peers: found.settings.peers, ..search.origin_of(&found.settings) };
         origin.restrict();
         if let Some(neighbours) = &mut case.neighbours {
@@ -153,13 +161,13 @@ impl Counterexample {
         Self { json: case.to_json(), ..found }
     }
 
-    /// Returns the [name](Cause::name) of its cause.
+    /// Returns the [name](Cause::name) of the failure's cause.
     #[must_use]
     pub fn name(&self) -> String {
         Cause::of(&self.report, self.settings.seed).name()
     }
 
-    /// Says how far it has been shrunk.
+    /// Says how far the run has been shrunk.
     #[doc(hidden)]
     #[must_use]
     pub fn shrinking(&self) -> String {
@@ -171,7 +179,7 @@ impl Counterexample {
         }
     }
 
-    /// Tells it to the author of a test. `size` follows the first sentence.
+    /// Returns the message of a failing test. `size` is appended to its first sentence.
     pub(crate) fn tell(&self, size: &str) -> String {
         let sentence = format!("{}{size}", self.story.headline);
         let mut lines = self.story.screen(&sentence, &self.reason, SCREEN_LINES - TEST_LINES);
@@ -183,7 +191,7 @@ impl Counterexample {
     }
 }
 
-/// One screen. With the variable `RUMORMILL_STEPS`, all steps follow.
+/// Describes the failure on one screen. If the variable `RUMORMILL_STEPS` is set, all steps follow.
 impl fmt::Display for Counterexample {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.tell(&format!(" ({})", self.shrinking())))

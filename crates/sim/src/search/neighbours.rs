@@ -1,7 +1,10 @@
-//! The neighbours of a run. They have its faults and operations up to some moment, and another timing after it.
+//! The *neighbours* of a run: runs with the same faults and operations, and with another timing from some moment on.
 //!
 //! Shrinking tries them where a smaller plan passes, an explanation finds the cause with them, and a saved failure
 //! records how many of them fail, so that a fix can be [verified](crate::verification).
+//!
+//! A fault at a fixed time would miss its window under another timing. So a [`Tie`] records the event that an entry of
+//! the plan has followed in the original run, and a neighbour applies the entry when that event comes.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -20,12 +23,19 @@ use crate::search::origin::{Assertion, Origin};
 use crate::search::subject::{Purpose, Subject, advance_within, guarded};
 use crate::{Report, Settings};
 
-/// Measuring ends with so many failures, once it has had as many runs. Runs of hosts are dear.
+/// The number of failing neighbours after which a failure's rate is known well enough.
 const FAILURES_WANTED: u32 = 20;
+
+/// The same for hosts, whose runs are expensive.
 const FAILURES_OF_HOSTS: u32 = 6;
 
-/// A latency gets so many runs to show a quarter of those failures, and the best one gets more.
+/// The same for a hang. Each such run waits for a timeout in real time.
+const FAILURES_OF_HANGS: u32 = 2;
+
+/// The number of runs in which a latency must show a quarter of the wanted failures, or else the next one is tried.
 const PROBE_RUNS: u32 = 300;
+
+/// The maximum number of runs with the latency that has shown the most failures.
 const RUNS_MAX: u32 = 2_000;
 
 /// A neighbour is given up at ten times the events of its run, and this many more.
@@ -34,49 +44,85 @@ const EXTRA_EVENTS: u64 = 20_000;
 /// How far a neighbour strays from its run, besides drawing other latencies.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Distance {
-    /// It keeps the gaps between the entries.
+    /// The gaps between the entries of the plan stay as they are.
     Near,
-    /// It stretches the long gaps. A change of the code can shift the program's timers against the entries, so a rate
-    /// that owes anything to their phase would promise too much.
+    /// The long gaps vary. A change of the code can shift the program's timers against the entries, so a rate of
+    /// failures that depends on their phase would promise too much.
     Shifted,
-    /// It stretches all gaps.
+    /// All gaps vary.
     Far,
-    /// Like `Far`, but by the clock, since a tie can be a coincidence.
+    /// All gaps vary, and the entries go by the clock and ignore their ties, since a tie can be a coincidence.
     Untied,
 }
 
-/// Returns a plan that has another timing from a moment on.
+/// The distances of the neighbours of a saved failure, in rotation.
+const DISTANCES: [Distance; 4] = [Distance::Untied, Distance::Shifted, Distance::Far, Distance::Shifted];
+
+/// Returns a plan that has another timing from a moment on. Each number gives a different timing.
 pub(crate) fn retimed(mut plan: Plan, moment: Duration, timing: u32) -> Plan {
     plan.faults.retain(|timed| timed.at < moment || !matches!(timed.fault, Fault::Retime(_)));
-    let place = plan.faults.partition_point(|timed| timed.at < moment);
-    plan.faults.insert(place, Timed { at: moment, fault: Fault::Retime(Timing(timing)) });
+    let position = plan.faults.partition_point(|timed| timed.at < moment);
+    plan.faults.insert(position, Timed { at: moment, fault: Fault::Retime(Timing(timing)) });
     plan
 }
 
-/// Whether two runs fail in the same way: with one outcome, one property and a like symptom.
+/// Whether two runs fail in the same way: with the same outcome, the same property and a similar symptom.
 pub(crate) fn fails_like(report: &Report, original: &Report) -> bool {
-    let [property, wanted] = [report, original].map(|it| it.violations.first().map(|violation| &violation.property));
     report.outcome == original.outcome
         && report.refusal().is_none()
         && report.symptom().is_like(original.symptom())
-        && property == wanted
+        && violated_property(report) == violated_property(original)
 }
 
-/// Runs a neighbour to its end, unless it is interrupted or has far more than these events.
+fn violated_property(report: &Report) -> Option<&str> {
+    report.violations.first().map(|violation| violation.property.as_str())
+}
+
+/// Runs a neighbour to its end. Returns `None` if it is interrupted, or has far more than the original run's `events`.
 pub(crate) fn finish(run: &mut CheckedEngine, events: u64, is_cancelled: &dyn Fn() -> bool) -> Option<Report> {
-    advance_within(run, Instant::MAX, 10 * events + EXTRA_EVENTS, &mut |_| {}, is_cancelled).map(|()| run.report())
+    advance_within(run, Instant::MAX, 10 * events + EXTRA_EVENTS, &mut |_| {}, is_cancelled)?;
+    Some(run.report())
 }
 
-/// Counts the strikes and the fault points that have found their place.
-fn sprung_traps(run: &CheckedEngine) -> usize {
+/// Counts the faults that wait for a peer to visit a site or a fault point, and have had that visit.
+fn faults_triggered(run: &CheckedEngine) -> usize {
     run.shards[0].applied().filter(|entry| entry.fault.waits_for_a_visit()).count()
 }
 
-/// The neighbours of a run with a concrete plan, which part from it at one moment.
+/// Whether the time of an entry can differ between neighbours that diverge at `start`.
+fn is_movable(timed: &Timed, start: Duration) -> bool {
+    match timed.fault {
+        _ if timed.at < start => false,
+        Fault::Wait => true,
+        // The simulator must know from the start who joins late.
+        Fault::Join { .. } => false,
+        _ => !timed.fault.is_scaffolding(),
+    }
+}
+
+fn is_final_reads(timed: &Timed) -> bool {
+    matches!(timed.fault, Fault::FinalReads(_))
+}
+
+/// Whether a plan has the client's call with this id.
+fn has_call(plan: &Plan, id: u64) -> bool {
+    let prefix = format!("#{id} ");
+    plan.faults.iter().any(|timed| matches!(&timed.fault, Fault::Request { text, .. } if text.starts_with(&prefix)))
+}
+
+/// An entry of a plan whose time [can differ](is_movable) between neighbours.
+struct Movable<'a> {
+    timed: &'a Timed,
+    /// The time of the movable entry before this one or, for the first, the time from which entries can move.
+    previous: Duration,
+}
+
+/// Starts the neighbours of a run with a concrete plan, which diverge from it at one moment.
 pub(crate) struct Neighbours {
+    /// The settings of the original run, with the plan in the order of time.
     settings: Settings,
     moment: Duration,
-    pub ties: Vec<Tie>,
+    ties: Vec<Tie>,
 }
 
 impl Neighbours {
@@ -86,55 +132,38 @@ impl Neighbours {
         Self { settings, moment, ties }
     }
 
-    /// Ties the entries to what the run has heard.
+    /// Returns neighbours whose entries are tied to the events of the original run, which are in `heard`.
     pub(crate) fn tied(settings: &Settings, moment: Duration, heard: &Heard) -> Self {
-        let mut neighbours = Self::new(settings, moment, Vec::new());
-        let tie = |(since, timed): (Duration, &Timed)| Tie::of(timed, nanos(since), heard, settings);
-        neighbours.ties = neighbours.followed().filter_map(tie).collect();
-        neighbours
+        let untied = Self::new(settings, moment, Vec::new());
+        let mut ties = Vec::new();
+        for entry in untied.movable_entries() {
+            ties.extend(Tie::of(entry.timed, nanos(entry.previous), heard, settings));
+        }
+        Self { ties, ..untied }
     }
 
-    /// Returns the neighbours of a plan that lacks some of the entries. It keeps the ties that do not depend on those.
+    /// Returns the neighbours of a plan that lacks some of the entries, with the ties that do not depend on those.
     pub(crate) fn without_some(&self, smaller: &Settings) -> Self {
-        let mut neighbours = Self::new(smaller, self.moment, Vec::new());
-        let gaps = |it: &Self| Vec::from_iter(it.followed().map(|(since, timed)| (since, timed.at)));
-        let (before, now) = (gaps(self), gaps(&neighbours));
-        let is_called = |id: u64| {
-            let call = format!("#{id} ");
-            smaller
-                .plan
-                .faults
-                .iter()
-                .any(|it| matches!(&it.fault, Fault::Request { text, .. } if text.starts_with(&call)))
-        };
-        let holds = |tie: &&Tie| match tie.after {
-            Cue::Replied { id, .. } => is_called(id),
-            _ => tie.needs_no_count() || now.iter().any(|gap| gap.1 == tie.at && before.contains(gap)),
-        };
-        neighbours.ties = self.ties.iter().filter(holds).cloned().collect();
-        neighbours
+        let untied = Self::new(smaller, self.moment, Vec::new());
+        let old_gaps = self.gaps();
+        let mut unchanged_gaps = untied.gaps();
+        unchanged_gaps.retain(|gap| old_gaps.contains(gap));
+
+        let mut ties = Vec::new();
+        for tie in &self.ties {
+            let still_holds = match tie.after {
+                Cue::Replied { id, .. } => has_call(&smaller.plan, id),
+                // Most ties count their events from the entry before, so that entry must still be there.
+                _ => tie.needs_no_count() || unchanged_gaps.iter().any(|gap| *gap.end() == tie.at),
+            };
+            if still_holds {
+                ties.push(tie.clone());
+            }
+        }
+        Self { ties, ..untied }
     }
 
-    /// Returns the time from which entries follow their events.
-    fn start_time(&self) -> Duration {
-        let ready = self.settings.plan.faults.iter().find(|timed| matches!(timed.fault, Fault::AwaitReady { .. }));
-        ready.map_or(self.moment, |ready| ready.at.max(self.moment)).max(Duration::from_nanos(1))
-    }
-
-    /// The simulator must know from the start who joins late.
-    fn is_followed(timed: &Timed, start: Duration) -> bool {
-        let is_fixed = timed.fault.is_scaffolding() && timed.fault != Fault::Wait;
-        timed.at >= start && !is_fixed && !matches!(timed.fault, Fault::Join { .. })
-    }
-
-    /// Returns those entries, each with the time of the one before it.
-    fn followed(&self) -> impl Iterator<Item = (Duration, &Timed)> {
-        let start = self.start_time();
-        let entries = self.settings.plan.faults.iter().filter(move |timed| Self::is_followed(timed, start));
-        entries.scan(start, |since, timed| Some((std::mem::replace(since, timed.at), timed)))
-    }
-
-    /// Starts a neighbour. They are numbered from 1.
+    /// Starts a neighbour. Neighbours are numbered from 1.
     pub(crate) fn start(
         &self,
         subject: &Subject,
@@ -142,30 +171,26 @@ impl Neighbours {
         distance: Distance,
         purpose: Purpose,
     ) -> Result<Box<CheckedEngine>, String> {
-        let is_far = matches!(distance, Distance::Far | Distance::Untied);
         let start = self.start_time();
+        let entries = self.movable_entries();
         let mut rng = Rng::new(mix(number.into()));
         let mut pending = Vec::new();
-        for (since, Timed { at, fault }) in self.followed() {
-            let gap = nanos(*at - since);
-            let is_long = gap >= nanos(since - start);
-            let may_stretch = is_far || distance == Distance::Shifted && is_long;
-            let is_stretched = may_stretch && !is_recovery(fault) && !fault.is_scaffolding();
-            let tie = self.ties.iter().find(|tie| tie.at == *at && gap > 0 && distance != Distance::Untied);
-            let stretched = if is_stretched { gap - gap / 4 + rng.below(gap / 2 + 1) } else { gap };
-            let tie = tie.map(|tie| tie.scaled(stretched, gap));
-            pending.push(Pending { fault: fault.clone(), gap: stretched, tie });
+        for entry in &entries {
+            pending.push(self.vary(entry, start, distance, &mut rng));
         }
-        // The final reads keep their distance from the last entry.
-        let plan = &self.settings.plan;
-        let last = self.followed().last().map_or(start, |(_, timed)| timed.at);
-        let reads = plan.faults.iter().find(|timed| matches!(timed.fault, Fault::FinalReads(_)));
-        let pause = reads.map_or(0, |reads| nanos(reads.at.saturating_sub(last)));
-        pending.extend((pause > 1).then(|| Pending { fault: Fault::Wait, gap: pause - 1, tie: None }));
 
-        let mut fixed = plan.clone();
-        fixed.faults.retain(|timed| !Self::is_followed(timed, start));
-        let settings = Settings { plan: retimed(fixed, self.moment, number), ..self.settings.clone() };
+        // The final reads keep their distance from the last entry.
+        let last = entries.last().map_or(start, |entry| entry.timed.at);
+        let final_reads = self.settings.plan.faults.iter().find(|timed| is_final_reads(timed));
+        let pause = final_reads.map_or(0, |reads| nanos(reads.at.saturating_sub(last)));
+        if pause > 1 {
+            pending.push(Pending { fault: Fault::Wait, gap: pause - 1, tie: None });
+        }
+
+        // The plan keeps the entries that cannot move, and the director applies the others.
+        let mut settings = self.settings.clone();
+        settings.plan.faults.retain(|timed| !is_movable(timed, start));
+        settings.plan = retimed(settings.plan, self.moment, number);
         let mut run = subject.start(&settings, purpose)?;
         let slack = nanos(settings.time_limit.saturating_sub(last)).saturating_sub(pause) / 4;
         let cues = self.ties.iter().map(|tie| tie.after.clone()).collect();
@@ -173,58 +198,112 @@ impl Neighbours {
         Ok(run)
     }
 
-    /// Returns the settings that repeat a neighbour.
+    /// Returns the settings that repeat a neighbour that has run.
     pub(crate) fn settings_of(&self, run: &CheckedEngine) -> Settings {
         let mut plan = run.concrete_plan();
-        let last =
-            plan.faults.iter().filter(|timed| !matches!(timed.fault, Fault::FinalReads(_))).map(|it| it.at).max();
-        for reads in plan.faults.iter_mut().filter(|timed| matches!(timed.fault, Fault::FinalReads(_))) {
-            reads.at = reads.at.max(last.unwrap_or_default() + Duration::from_nanos(1));
+        let others = plan.faults.iter().filter(|timed| !is_final_reads(timed));
+        let after_others = others.map(|timed| timed.at).max().unwrap_or_default() + Duration::from_nanos(1);
+        for timed in &mut plan.faults {
+            if is_final_reads(timed) {
+                timed.at = timed.at.max(after_others);
+            }
         }
         plan.faults.sort_by_key(|timed| timed.at);
         Settings { plan, ..self.settings.clone() }
     }
+
+    /// Draws the gap before an entry in one neighbour, within a quarter of the original gap, and scales its tie to
+    /// match.
+    fn vary(&self, entry: &Movable<'_>, start: Duration, distance: Distance, rng: &mut Rng) -> Pending {
+        let Timed { at, fault } = entry.timed;
+        let original_gap = nanos(*at - entry.previous);
+        let may_vary = match distance {
+            Distance::Near => false,
+            // A gap is long if it lasts as long as all gaps before it.
+            Distance::Shifted => original_gap >= nanos(entry.previous - start),
+            Distance::Far | Distance::Untied => true,
+        };
+        let mut gap = original_gap;
+        if may_vary && !is_recovery(fault) && !fault.is_scaffolding() {
+            gap = original_gap - original_gap / 4 + rng.below(original_gap / 2 + 1);
+        }
+        let mut tie = None;
+        if original_gap > 0 && distance != Distance::Untied {
+            tie = self.ties.iter().find(|tie| tie.at == *at).map(|tie| tie.scaled(gap, original_gap));
+        }
+        Pending { fault: fault.clone(), gap, tie }
+    }
+
+    /// Returns the time from which entries can move: the moment of divergence, but not before the hosts are ready.
+    fn start_time(&self) -> Duration {
+        let start = self.moment.max(Duration::from_nanos(1));
+        match self.settings.plan.faults.iter().find(|timed| matches!(timed.fault, Fault::AwaitReady { .. })) {
+            Some(ready) => start.max(ready.at),
+            None => start,
+        }
+    }
+
+    fn movable_entries(&self) -> Vec<Movable<'_>> {
+        let start = self.start_time();
+        let mut entries = Vec::new();
+        let mut previous = start;
+        for timed in &self.settings.plan.faults {
+            if is_movable(timed, start) {
+                entries.push(Movable { timed, previous });
+                previous = timed.at;
+            }
+        }
+        entries
+    }
+
+    /// Returns the time span before each movable entry.
+    fn gaps(&self) -> Vec<RangeInclusive<Duration>> {
+        self.movable_entries().iter().map(|entry| entry.previous..=entry.timed.at).collect()
+    }
 }
 
-/// What a saved failure records of the neighbours that part from it at its very start. A change of the code can alter
-/// any timing, so only their rate tells how often the bug shows on other code.
+/// What a saved failure records of the neighbours that diverge from it at its very start. A change of the code can
+/// alter any timing, so only their rate of failures tells how often the bug shows on other code.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Neighbourhood {
-    /// The neighbours whose faults have reached their events, and those among them that have failed in the same way.
+    /// The number of neighbours that count: all that were not a [miss](Ending::Misses).
     pub runs: u32,
+    /// The number of those that have failed as the original run does.
     pub failures: u32,
-    /// One of the [`latencies`].
+    /// The latency of the neighbours, which is one of the [`latencies`].
     latency: Latency,
     ties: Vec<Tie>,
-    /// See [`sprung_traps`].
-    traps: usize,
+    /// The number of [triggered faults](faults_triggered) in the original run.
+    #[serde(rename = "traps")]
+    faults_triggered: usize,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
-    /// What has failed in the run itself, for its origin.
+    /// The assertion that has failed in the original run. It is saved as a part of `origin`.
     #[serde(skip)]
     pub assertion: Assertion,
 }
 
-/// Returns the latencies that neighbours may have. The widest is the least sensitive to a change of the code, and comes
-/// first. But shrinking may have made it constant, and moved the faults so close that they fit only that.
-fn latencies(of_search: Latency, of_run: &Latency) -> Vec<Latency> {
-    let Latency::Constant(constant) = *of_run else { return vec![of_search] };
-    let around = |part: u32| Latency::Uniform { min: constant - constant / part, max: constant + constant / part };
-    if of_search == *of_run { vec![of_search] } else { vec![of_search, around(2), around(10)] }
-}
-
 /// How a neighbour has ended.
 pub(crate) enum Ending {
-    /// It has passed, and its faults have reached their events.
+    /// The neighbour has passed, although the events that trigger its faults have happened.
     Passes,
-    /// It has passed without that, or has no verdict.
+    /// The neighbour proves nothing: it has passed without those events, or it has no verdict.
     Misses,
+    /// The neighbour has failed in any way. These settings repeat it.
     Fails(Box<Settings>, Box<Report>),
 }
 
+/// The result of running one neighbour.
+pub(crate) struct Attempt {
+    pub ending: Ending,
+    /// The cost of the run, in the units of the budget for shrinking. It is at least 1.
+    pub cost: u64,
+}
+
 impl Neighbourhood {
-    /// Runs settings once, and returns their report and a neighbourhood without any runs.
-    pub(crate) fn listen(
+    /// Runs settings once, to tie their entries to events. Returns the report and a neighbourhood without any runs, or
+    /// `None` if the run is cancelled.
+    pub(crate) fn record(
         subject: &Subject,
         settings: &Settings,
         is_cancelled: &dyn Fn() -> bool,
@@ -232,60 +311,62 @@ impl Neighbourhood {
         guarded(|| {
             let mut run = subject.start(settings, Purpose::Audit)?;
             Director::listen(&mut run, settings);
+            // This number of events is no limit, and does not overflow in `finish`.
             let Some(report) = finish(&mut run, u64::MAX / 20, is_cancelled) else { return Ok(None) };
-            let ties = Neighbours::tied(settings, Duration::ZERO, &Director::take_heard(&mut run)).ties;
-            let latency = settings.plan.network.latency.clone();
-            let (traps, assertion) = (sprung_traps(&run), Assertion::of(subject, &run, &report));
-            Ok(Some((report, Self { runs: 0, failures: 0, latency, ties, traps, origin: None, assertion })))
+            let heard = Director::take_heard(&mut run);
+            let neighbourhood = Self {
+                runs: 0,
+                failures: 0,
+                latency: settings.plan.network.latency.clone(),
+                ties: Neighbours::tied(settings, Duration::ZERO, &heard).ties,
+                faults_triggered: faults_triggered(&run),
+                origin: None,
+                assertion: Assertion::of(subject, &run, &report),
+            };
+            Ok(Some((report, neighbourhood)))
         })
     }
 
-    /// Measures how often the neighbours of a failing run fail too.
+    /// Measures how often the neighbours of a failing run fail too. `latency` is that of the search that has found it.
     pub(crate) fn measure(
         subject: &Subject,
         settings: &Settings,
         latency: Latency,
         is_cancelled: &dyn Fn() -> bool,
     ) -> Option<Self> {
-        let (original, listened) = Self::listen(subject, settings, is_cancelled).ok()??;
-        let wanted = match original.symptom() {
-            // Each such run waits for a timeout in real time.
-            Symptom::Hang => 2,
+        let Ok(Some((original, empty))) = Self::record(subject, settings, is_cancelled) else { return None };
+        let failures_wanted = match original.symptom() {
+            Symptom::Hang => FAILURES_OF_HANGS,
             _ if subject.reuses_work() => FAILURES_OF_HOSTS,
             _ => FAILURES_WANTED,
         };
-        let sample = |mut measured: Self, numbers: RangeInclusive<u32>| {
-            let neighbours = measured.neighbours(settings);
-            let mut spent = 0;
-            for number in numbers {
-                if spent >= subject.shrink_budget / 10 || measured.failures >= wanted || is_cancelled() {
-                    break;
-                }
-                let (ending, cost) = measured.run(subject, &neighbours, number, &original, is_cancelled);
-                spent += cost;
-                let fails = matches!(&ending, Ending::Fails(_, report) if fails_like(report, &original));
-                measured.failures += u32::from(fails);
-                measured.runs += u32::from(!matches!(ending, Ending::Misses));
+        let sampler = Sampler { subject, settings, original: &original, failures_wanted, is_cancelled };
+
+        let mut best: Option<Self> = None;
+        for latency in latencies(latency, &empty.latency) {
+            let mut probe = Self { latency, ..empty.clone() };
+            sampler.sample(&mut probe, 1..=PROBE_RUNS);
+            let is_good_enough = 4 * probe.failures >= failures_wanted;
+            if best.as_ref().is_none_or(|best| probe.failures > best.failures) {
+                best = Some(probe);
             }
-            measured
-        };
-        let mut probes = Vec::<Self>::new();
-        for latency in latencies(latency, &listened.latency) {
-            if probes.last().is_none_or(|probe| 4 * probe.failures < wanted) {
-                probes.push(sample(Self { latency, ..listened.clone() }, 1..=PROBE_RUNS));
+            if is_good_enough {
+                break;
             }
         }
-        let best = probes.into_iter().rev().max_by_key(|probe| probe.failures)?;
-        Some(sample(best, PROBE_RUNS + 1..=RUNS_MAX))
+        let mut best = best?;
+        sampler.sample(&mut best, PROBE_RUNS + 1..=RUNS_MAX);
+        Some(best)
     }
 
+    /// Returns the neighbours of the run that has these settings.
     pub(crate) fn neighbours(&self, settings: &Settings) -> Neighbours {
         let mut settings = settings.clone();
         settings.plan.network.latency = self.latency.clone();
         Neighbours::new(&settings, Duration::ZERO, self.ties.clone())
     }
 
-    /// Runs a neighbour, and returns its ending and its cost. `original` is the report of the run itself.
+    /// Runs a neighbour. `original` is the report of the run whose neighbour it is.
     pub(crate) fn run(
         &self,
         subject: &Subject,
@@ -293,21 +374,82 @@ impl Neighbourhood {
         number: u32,
         original: &Report,
         is_cancelled: &dyn Fn() -> bool,
-    ) -> (Ending, u64) {
-        let distance = [Distance::Untied, Distance::Shifted, Distance::Far, Distance::Shifted][number as usize % 4];
-        let run = guarded(|| {
+    ) -> Attempt {
+        let distance = DISTANCES[number as usize % DISTANCES.len()];
+        let attempt = guarded(|| {
             let mut run = neighbours.start(subject, number, distance, Purpose::Audit)?;
-            let report = finish(&mut run, original.events, is_cancelled);
-            let has_reached = !Director::misses_cues(&run) && 2 * sprung_traps(&run) >= self.traps;
-            let ending = match report.filter(|report| report.refusal().is_none()) {
-                Some(report) if report.outcome != Outcome::Completed => {
-                    Ending::Fails(neighbours.settings_of(&run).into(), report.into())
-                }
-                Some(_) if has_reached => Ending::Passes,
-                _ => Ending::Misses,
+            let ending = match finish(&mut run, original.events, is_cancelled) {
+                Some(report) => self.judge(neighbours, &run, report),
+                None => Ending::Misses,
             };
-            Ok((ending, (subject.cost)(&run.report())))
+            Ok(Attempt { ending, cost: (subject.cost)(&run.report()).max(1) })
         });
-        run.map_or((Ending::Misses, (subject.cost)(original).max(1)), |(ending, cost)| (ending, cost.max(1)))
+        match attempt {
+            Ok(attempt) => attempt,
+            Err(_) => Attempt { ending: Ending::Misses, cost: (subject.cost)(original).max(1) },
+        }
+    }
+
+    /// Judges a neighbour that has run to its end.
+    fn judge(&self, neighbours: &Neighbours, run: &CheckedEngine, report: Report) -> Ending {
+        if report.refusal().is_some() {
+            return Ending::Misses;
+        }
+        if report.outcome != Outcome::Completed {
+            return Ending::Fails(Box::new(neighbours.settings_of(run)), Box::new(report));
+        }
+        if Director::misses_cues(run) || 2 * faults_triggered(run) < self.faults_triggered {
+            return Ending::Misses;
+        }
+        Ending::Passes
+    }
+}
+
+/// Returns the latencies that neighbours may have, widest first. The widest is the least sensitive to a change of the
+/// code. But shrinking may have made the run's latency constant, and moved the faults so close that they fit only that.
+fn latencies(of_search: Latency, of_run: &Latency) -> Vec<Latency> {
+    match *of_run {
+        Latency::Constant(constant) if of_search != *of_run => {
+            vec![of_search, latency_around(constant, constant / 2), latency_around(constant, constant / 10)]
+        }
+        _ => vec![of_search],
+    }
+}
+
+fn latency_around(middle: Duration, spread: Duration) -> Latency {
+    Latency::Uniform { min: middle - spread, max: middle + spread }
+}
+
+/// Counts the failures among the neighbours of one failing run.
+struct Sampler<'a> {
+    subject: &'a Subject,
+    settings: &'a Settings,
+    original: &'a Report,
+    failures_wanted: u32,
+    is_cancelled: &'a dyn Fn() -> bool,
+}
+
+impl Sampler<'_> {
+    /// Runs the neighbours with these numbers, and counts them in `neighbourhood`. Stops early with enough failures, or
+    /// at a tenth of the budget for shrinking.
+    fn sample(&self, neighbourhood: &mut Neighbourhood, numbers: RangeInclusive<u32>) {
+        let neighbours = neighbourhood.neighbours(self.settings);
+        let budget = self.subject.shrink_budget / 10;
+        let mut spent = 0;
+        for number in numbers {
+            if spent >= budget || neighbourhood.failures >= self.failures_wanted || (self.is_cancelled)() {
+                break;
+            }
+            let attempt = neighbourhood.run(self.subject, &neighbours, number, self.original, self.is_cancelled);
+            spent += attempt.cost;
+            match attempt.ending {
+                Ending::Misses => {}
+                Ending::Passes => neighbourhood.runs += 1,
+                Ending::Fails(_, report) => {
+                    neighbourhood.runs += 1;
+                    neighbourhood.failures += u32::from(fails_like(&report, self.original));
+                }
+            }
+        }
     }
 }

@@ -9,16 +9,17 @@ use super::{Cause, Subject};
 use crate::Report;
 use crate::engine::CheckedEngine;
 
-/// How the name of an `always!` of Rust begins. Its file and its line follow.
+/// The prefix of the name of an `always!` in Rust. The assertion's file and line follow.
 const ALWAYS: &str = "always! at ";
 
+/// The search in which a saved failure was found.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Origin {
     /// The random faults and operations among which the failure was found.
     pub plan: Plan,
     /// The [name](Cause::name) of the failure's cause.
     pub finding: String,
-    /// Some files lack this, and have the assertion's name only in that of the finding.
+    /// The assertion that has failed. Some files lack this field, and name the assertion only within `finding`.
     #[serde(default)]
     pub assertion: Option<Assertion>,
 }
@@ -30,71 +31,98 @@ pub(crate) enum Assertion {
     /// Something else has failed, or an assertion that no run may reach.
     #[default]
     None,
+    /// An assertion that has a name.
     Named(String),
-    /// An `always!`. Lines move, so it is known by its place among the `of_file` of its file, and the `of_all`.
+    /// An `always!`. Edits move its line, so it is identified by its position in its file.
     Always {
         file: String,
+        /// The number of `always!`s before this one in its file.
         place: usize,
+        /// The number of `always!`s in its file.
         of_file: usize,
+        /// The number of `always!`s in all files.
         of_all: usize,
     },
 }
 
-/// Returns the file and the line of each `always!` among these assertions, in their order, with its count.
-fn sites<'a>(assertions: &[(&'a str, u64)]) -> Vec<(&'a str, u32, u64)> {
+/// An `always!` in the source code.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct AlwaysSite<'a> {
+    file: &'a str,
+    line: u32,
+    /// The number of runs that have reached it.
+    runs: u64,
+}
+
+/// Returns the `always!`s among assertions with their counts of runs, ordered by file and line.
+fn always_sites<'a>(assertions: &[(&'a str, u64)]) -> Vec<AlwaysSite<'a>> {
     let mut sites = Vec::new();
-    for (name, runs) in assertions {
-        if let Some((file, line)) = name.strip_prefix(ALWAYS).and_then(|place| place.rsplit_once(':'))
+    for &(name, runs) in assertions {
+        if let Some(location) = name.strip_prefix(ALWAYS)
+            && let Some((file, line)) = location.rsplit_once(':')
             && let Ok(line) = line.parse()
         {
-            sites.push((file, line, *runs));
+            sites.push(AlwaysSite { file, line, runs });
         }
     }
     sites.sort_unstable();
     sites
 }
 
+/// Whether some run has reached the assertion with this name.
+fn is_reached(name: &str, assertions: &[(&str, u64)]) -> bool {
+    let name = name.trim_matches('"');
+    assertions.iter().any(|&(known, runs)| runs > 0 && known.trim_matches('"') == name)
+}
+
 impl Assertion {
+    /// Returns the assertion that has ended a run.
     pub(crate) fn of(subject: &Subject, run: &CheckedEngine, report: &Report) -> Self {
-        let location = match report.symptom() {
-            Symptom::Assertion { name, .. } if run.shards[0].assertions.has(name) => return Self::Named(name.clone()),
-            Symptom::Panic { location, .. } => location,
-            _ => return Self::None,
-        };
-        let mut sites = sites(&Vec::from_iter(subject.coverage.iter().map(|item| (item.name, 0))));
-        let of_all = sites.len();
-        let Some((file, _)) = location.rsplit_once(':') else { return Self::None };
-        sites.retain(|site| site.0 == file);
-        match sites.iter().position(|(file, line, _)| format!("{file}:{line}") == *location) {
-            Some(place) => Self::Always { file: file.into(), place, of_file: sites.len(), of_all },
+        match report.symptom() {
+            Symptom::Assertion { name, .. } if run.shards[0].assertions.has(name) => Self::Named(name.clone()),
+            Symptom::Panic { location, .. } => Self::always_at(subject, location),
+            _ => Self::None,
+        }
+    }
+
+    /// Returns the `always!` at the location of a panic, if there is one.
+    fn always_at(subject: &Subject, location: &str) -> Self {
+        let Some((file, line)) = location.rsplit_once(':') else { return Self::None };
+        let names: Vec<_> = subject.coverage.iter().map(|item| (item.name, 0)).collect();
+        let all = always_sites(&names);
+        let in_file: Vec<_> = all.iter().filter(|site| site.file == file).collect();
+        match in_file.iter().position(|site| site.line.to_string() == line) {
+            Some(place) => Self::Always { file: file.into(), place, of_file: in_file.len(), of_all: all.len() },
             None => Self::None,
         }
     }
 }
 
 impl Origin {
+    /// Whether a failing run has the same cause as the saved failure.
     pub(crate) fn has_finding_of(&self, report: &Report) -> bool {
         Cause::of(report, 0).is_named(&self.finding)
     }
 
-    /// Names the failed assertion, unless a search with these counts of runs has reached it.
+    /// Names the failed assertion if it is gone, or if no run of a new search has reached it. `assertions` are those of
+    /// the new search, with their counts of runs.
     pub(crate) fn lost_assertion(&self, assertions: &[(&str, u64)]) -> Option<String> {
+        let sites = always_sites(assertions);
         let name = match &self.assertion {
-            None => {
-                self.finding.strip_prefix(ASSERTIONS)?.strip_prefix('/').filter(|_| sites(assertions).is_empty())?
-            }
             Some(Assertion::None) => return None,
             Some(Assertion::Named(name)) => name,
             Some(Assertion::Always { file, place, of_file, of_all }) => {
-                let all = sites(assertions);
-                let in_file = Vec::from_iter(all.iter().filter(|site| site.0 == file));
-                let is_gone = all.len() < *of_all && in_file.len() < *of_file;
-                let is_unreached = in_file.get(*place).is_some_and(|(.., runs)| *runs == 0);
-                return (is_gone || is_unreached).then(|| format!("the failed always! of {file}"));
+                let in_file: Vec<_> = sites.iter().filter(|site| site.file == file).collect();
+                // If only its file has fewer than before, the assertion may have moved to another file.
+                let is_gone = sites.len() < *of_all && in_file.len() < *of_file;
+                let is_unreached = in_file.get(*place).is_some_and(|site| site.runs == 0);
+                return if is_gone || is_unreached { Some(format!("the failed always! of {file}")) } else { None };
             }
+            // The finding of an `always!` has a line number, which may have changed.
+            None if !sites.is_empty() => return None,
+            None => self.finding.strip_prefix(ASSERTIONS)?.strip_prefix('/')?,
         };
-        let is_it = |known: &str| known.trim_matches('"') == name.trim_matches('"');
-        (!assertions.iter().any(|(known, runs)| is_it(known) && *runs > 0)).then(|| name.into())
+        if is_reached(name, assertions) { None } else { Some(name.into()) }
     }
 }
 
