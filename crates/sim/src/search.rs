@@ -36,6 +36,7 @@ pub(crate) mod corpus;
 mod counterexample;
 pub(crate) mod deadline;
 mod events;
+mod executor;
 pub(crate) mod gravity;
 mod growth;
 pub(crate) mod jobs;

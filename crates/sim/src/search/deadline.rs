@@ -33,18 +33,26 @@ impl<'a> Deadline<'a> {
 
     /// Returns what is left of the time budget.
     pub(crate) fn budget_left(&self) -> Option<Duration> {
-        self.search.time_budget.map(|budget| budget.saturating_sub(self.began.elapsed()))
+        let budget = self.search.time_budget?;
+        Some(budget.saturating_sub(self.began.elapsed()))
     }
 
-    /// Returns the time until the deadline.
+    /// Returns the time until the deadline, which is the time budget and its [grace].
     pub(crate) fn time_left(&self) -> Option<Duration> {
-        self.search.time_budget.map(|budget| budget.saturating_add(grace(budget)).saturating_sub(self.began.elapsed()))
+        let budget = self.search.time_budget?;
+        Some(budget.saturating_add(grace(budget)).saturating_sub(self.began.elapsed()))
     }
 
+    /// Whether no time is left, or the search has been cancelled for longer than the shortest [grace].
     pub(crate) fn has_passed(&self) -> bool {
-        self.time_left() == Some(Duration::ZERO)
-            || self.search.is_cancelled()
-                && self.cancelled_at.get_or_init(Instant::now).elapsed() >= grace(Duration::ZERO)
+        if self.time_left() == Some(Duration::ZERO) {
+            return true;
+        }
+        if !self.search.is_cancelled() {
+            return false;
+        }
+        let cancelled_at = self.cancelled_at.get_or_init(Instant::now);
+        cancelled_at.elapsed() >= grace(Duration::ZERO)
     }
 }
 
@@ -52,6 +60,9 @@ impl Search<'_> {
     /// Returns the time for each of the five steps that can follow an exhaustive check.
     pub(crate) fn step_time(&self) -> Duration {
         let usual = overtime(Duration::ZERO);
-        self.time_budget.map_or(usual, |budget| usual.min(overtime(budget) / 6))
+        match self.time_budget {
+            Some(budget) => usual.min(overtime(budget) / 6),
+            None => usual,
+        }
     }
 }

@@ -1,17 +1,18 @@
-//! Ranks the faults of hosts. A run can have a thousand stalls, among which its one failed sync must not be lost.
+//! Ranks the faults of hosts by severity. A run can have a thousand stalls and one failed sync, and shrinking and
+//! explanations must not lose the sync among the stalls.
 
 use rumormill_core::facts::Site;
 use rumormill_core::facts::fault_points::{DISK_ERROR, SPLIT_WRITE};
 use rumormill_core::plan::{Fault, SiteKind, Strike};
 
-/// How much a fault takes from a host. The gravest comes first.
+/// The severity of a fault: how much it takes from a host. The most severe comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Gravity {
-    /// Data that it has written and synced.
+    /// The host loses data that it has written and synced.
     Damage,
-    /// Its memory, its links, its disk's space, or the time of all its threads.
+    /// The host loses its memory, its links or its disk's space, or all its threads stop for a while.
     Outage,
-    /// Nothing: threads and packets only have another order.
+    /// The host loses nothing. Threads and packets only have another order.
     Jitter,
 }
 
@@ -19,7 +20,7 @@ impl Gravity {
     pub(crate) fn of(fault: &Fault) -> Self {
         match fault {
             Fault::Strike { strike: Strike::Fail | Strike::FlipBit(_) | Strike::Truncate(_), .. } => Self::Damage,
-            // This stall leaves data exposed to a power cut.
+            // A stall before a sync leaves data exposed to a power cut.
             Fault::Strike { site, .. } if Site::parse(site).is_some_and(|site| site.kind() == SiteKind::BeforeSync) => {
                 Self::Outage
             }

@@ -6,24 +6,33 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Growth {
-    /// All its runs.
+    /// The number of all runs.
     pub runs: u64,
-    /// Its states, orders of messages, lines of logs and sites.
+    /// The states, orders of messages, lines of logs and sites that the runs have reached.
     pub situations: Curve,
-    /// Its functions and edges.
+    /// The functions and edges that the runs have reached.
     pub code: Curve,
 }
 
-/// Some runs that have reached new values: the number of each run, and that of the values up to it. The last such run is
-/// among them.
+impl Growth {
+    /// Counts a run, given the numbers of values that it was the first to reach.
+    pub(super) fn add_run(&mut self, new_situations: u64, new_code: u64) {
+        self.runs += 1;
+        self.situations.add(self.runs, new_situations);
+        self.code.add(self.runs, new_code);
+    }
+}
+
+/// The number of distinct values as a function of the number of runs, as points `(runs, values)`. The points are a
+/// sample of the runs that have reached new values, and include the last such run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Curve(pub Vec<(u64, u64)>);
 
 impl Curve {
-    /// Of the points in this part of the runs so far, it keeps only the last.
+    /// Thins out the curve: a point is dropped if it follows the one before it by less than `runs / SPACING` runs.
     const SPACING: u64 = 20;
 
-    pub(super) fn add(&mut self, run: u64, new_values: u64) {
+    fn add(&mut self, run: u64, new_values: u64) {
         if new_values == 0 {
             return;
         }
@@ -40,7 +49,9 @@ impl Curve {
 #[test]
 fn a_long_curve_stays_short_and_keeps_its_ends() {
     let mut curve = Curve::default();
-    (1..=1_000_000).for_each(|run| curve.add(run, if run <= 900_000 { 2 } else { 0 }));
+    for run in 1..=1_000_000 {
+        curve.add(run, if run <= 900_000 { 2 } else { 0 });
+    }
     assert!(curve.0.len() < 300, "{}", curve.0.len());
     assert_eq!((curve.0[0], curve.0[curve.0.len() - 1]), ((1, 2), (900_000, 1_800_000)));
 }

@@ -1,4 +1,7 @@
 //! The jobs of a search: a seed's own run, its audit, a row of the table, and [branches](super::branches).
+//!
+//! An *audit* runs a seed that has passed a second time. It checks that the run is deterministic, and it checks the
+//! properties that are too expensive for every run.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -10,19 +13,21 @@ use super::liveness::without_faults;
 use super::part::Failed;
 use super::subject::{Purpose, advance, guarded};
 use super::table::Observation;
-use super::{Search, Subject};
+use super::{Progress, Search, Subject};
 use crate::determinism::RERUN_EVERY;
 use crate::director::{Director, Family, Survey, Turn};
 use crate::engine::{CheckedEngine, Control, totals_of};
 use crate::evidence::{StuckRuns, Summary, Witnessed};
 use crate::{Report, Settings};
 
-/// An audit of hosts repeats their start too, and so costs several seeds. After the first two, one seed in so many gets one.
+/// The number of seeds per audit of hosts, after the first two audits. Such an audit repeats the start of the hosts
+/// too, and so costs several seeds.
 const COLD_AUDIT_EVERY: u64 = 64;
 
-/// Whether a seed runs a second time, given how many precede it.
+/// Whether a seed gets an audit, given the number of seeds before it.
 const fn is_audited(earlier: u64, reuses_work: bool) -> bool {
-    earlier.is_multiple_of(if reuses_work && earlier > RERUN_EVERY { COLD_AUDIT_EVERY } else { RERUN_EVERY })
+    let period = if reuses_work && earlier > RERUN_EVERY { COLD_AUDIT_EVERY } else { RERUN_EVERY };
+    earlier.is_multiple_of(period)
 }
 
 /// Returns the number of events after which a branch is abandoned, given those of an average seed. Duplicates can start
@@ -31,29 +36,24 @@ pub(crate) fn branch_events_max(seed_events: u64) -> u64 {
     (100 * seed_events).max(100_000)
 }
 
+/// The unit of work that one thread takes at a time.
 #[derive(Clone)]
 pub(crate) enum Job {
+    /// Runs a seed with its own faults.
     Seed(u64),
     /// Runs a seed again, with the sampled properties.
     Audit(u64),
     /// Runs a path up to the moment of these turns, and continues with each. Without turns it runs the whole path.
-    Branches {
-        path: Arc<Path>,
-        turns: Vec<Turn>,
-        events_max: u64,
-    },
+    Branches { path: Arc<Path>, turns: Vec<Turn>, events_max: u64 },
     /// Runs a row of the table.
-    Row {
-        seed: u64,
-        index: usize,
-    },
+    Row { seed: u64, index: usize },
 }
 
 impl Job {
-    /// Returns the job that runs a path again, as a branch.
+    /// Returns the job that runs a path again, as a branch with the path's last turn.
     pub(super) fn repeating(mut path: Path, events_max: u64) -> Self {
-        let turns = Vec::from_iter(path.turns.pop());
-        Self::Branches { path: path.into(), turns, events_max }
+        let turns = path.turns.pop().into_iter().collect();
+        Self::Branches { path: Arc::new(path), turns, events_max }
     }
 
     pub(crate) fn seed(&self) -> u64 {
@@ -64,24 +64,27 @@ impl Job {
     }
 }
 
+/// What the runs of one job have found.
 #[derive(Default)]
 pub(crate) struct JobOutput {
-    pub(crate) totals: Summary,
-    pub(crate) witnessed: Witnessed,
-    pub(crate) runs: Vec<Reached>,
-    /// The families of faults that the nemesis of a seed allows, with their weights.
-    pub(crate) leads: Vec<(Family, u32)>,
-    pub(crate) has_servers: bool,
-    pub(crate) failure: Option<Failed>,
+    pub(super) totals: Summary,
+    pub(super) witnessed: Witnessed,
+    /// The coverage of each run.
+    pub(super) runs: Vec<Reached>,
+    /// The families of faults that the nemesis of a seed allows, with their weights. A family can come several times.
+    pub(super) fault_families: Vec<(Family, u32)>,
+    pub(super) has_servers: bool,
+    pub(super) failure: Option<Failed>,
     /// The path of the seed or the branch that has failed.
-    pub(crate) failed_path: Option<Path>,
+    pub(super) failed_path: Option<Path>,
     /// The outcome to report as the seed's.
-    pub(crate) outcome: Option<Outcome>,
+    pub(super) outcome: Option<Outcome>,
+    /// The result of a row of the table.
+    pub(super) row: Option<Observation>,
     /// The digest of a seed's own run, if that passed.
     digest: Option<[u64; 2]>,
-    /// Whether the time budget has ended a run whose history was already wrong.
-    has_cut_suspect: bool,
-    pub(crate) row: Option<Observation>,
+    /// Whether a run was interrupted when its history already looked wrong.
+    was_interrupted_while_failing: bool,
 }
 
 impl JobOutput {
@@ -89,111 +92,127 @@ impl JobOutput {
         Self { failure: Some(failure), ..Self::default() }
     }
 
+    /// Returns the output of a job that is skipped because its run is stuck. `json` replays that run.
     fn stuck(job: &Job, why: &str, json: &str) -> Self {
-        let run = if let Job::Seed(_) = job { "seed" } else { "a branch of seed" };
+        let run = if matches!(job, Job::Seed(_)) { "seed" } else { "a branch of seed" };
+        let description = format!("{run} {}: {why}", job.seed());
         let mut output = Self::default();
-        output.witnessed.stuck =
-            StuckRuns { count: 1, first: Some((format!("{run} {}: {why}", job.seed()), json.into())) };
+        output.witnessed.stuck = StuckRuns { count: 1, first: Some((description, json.into())) };
         output
     }
 
-    /// Records how a seed's own run has ended.
+    /// Records how a seed's own run has ended, and returns its report.
     fn record_end(&mut self, subject: &Subject, run: &CheckedEngine) -> Report {
         let report = run.report();
-        let has_passed = report.outcome == Outcome::Completed;
         self.witnessed.add(run);
         self.outcome = Some(report.outcome);
-        self.digest = has_passed.then_some(report.digest.0);
-        self.failure = (!has_passed).then(|| Failed::of(subject, run, None));
+        if report.outcome == Outcome::Completed {
+            self.digest = Some(report.digest.0);
+        } else {
+            self.failure = Some(Failed::of(subject, run, None));
+        }
         report
+    }
+
+    /// Records whether a run that was interrupted was about to fail.
+    pub(super) fn record_interruption(&mut self, run: &CheckedEngine) {
+        let monitor = run.shards[0].monitor.as_ref();
+        self.was_interrupted_while_failing =
+            monitor.is_some_and(|monitor| monitor.violated_at().is_some() || monitor.is_suspect());
     }
 }
 
-/// What the jobs of one round share.
+/// Runs jobs of a search.
 pub(crate) struct Worker<'a> {
     pub(crate) search: &'a Search<'a>,
+    /// Interrupts the current run once it returns true.
     pub(crate) is_over: &'a (dyn Fn() -> bool + Sync),
 }
 
 impl Worker<'_> {
-    /// Runs a job. Some seeds that pass run again, and count as passed only if they pass again with the same digest.
-    pub(crate) fn run_job(&self, job: &Job) -> JobOutput {
-        let run = |job: &Job| self.run_despite_budget(job);
-        let seed = job.seed();
-        let mut first = run(job);
-        if let Some(control) =
-            first.failure.as_ref().and_then(Failed::unrecovered).and_then(|settings| self.control(settings))
+    /// Runs a job, and the further runs that are needed to trust its result.
+    pub(super) fn run_job(&self, job: &Job) -> JobOutput {
+        let output = self.run_to_verdict(job);
+        if let Some(failure) = &output.failure
+            && let Some(settings) = failure.unrecovered_settings()
+            && let Some(mut control) = self.unrecovered_without_faults(settings)
         {
-            // Its lack of answers makes the search inconclusive, also if it has come from a branch.
-            let seeds = u64::from(matches!(job, Job::Seed(_)));
-            return JobOutput { totals: Summary { seeds, ..control.totals }, ..control };
+            // The control run replaces the failure, and makes the search inconclusive. A branch is not counted as a
+            // seed.
+            control.totals.seeds = u64::from(matches!(job, Job::Seed(_)));
+            return control;
         }
-        if let Some(Failed::Stuck { text, run, .. }) = &first.failure
-            && self.may_pass_over(job)
+        if let Some(Failed::Stuck { text, run, .. }) = &output.failure
+            && self.may_skip_stuck(job)
         {
             return JobOutput::stuck(job, text, run);
         }
         let Search { seeds, subject, .. } = self.search;
-        if first.digest.is_none() || !is_audited(seed - seeds.start(), subject.reuses_work()) {
-            return first;
+        if output.digest.is_some() && is_audited(job.seed() - seeds.start(), subject.reuses_work()) {
+            return self.audit(job.seed(), output);
         }
-        let mut again = run(&Job::Audit(seed));
-        again.witnessed.merge(std::mem::take(&mut first.witnessed));
-        if again.digest == first.digest {
-            return JobOutput { witnessed: again.witnessed, ..first };
-        }
-        again.totals.events = if again.outcome.is_some() { first.totals.events } else { 0 };
-        if again.digest.is_some() {
-            let text = guarded(|| Ok(self.search.subject.describe_nondeterminism(&self.search.settings_of(seed))));
-            let failure = Failed::Nondeterminism { seed, text: text.unwrap_or_else(|why| why) };
-            again.outcome = Some(Outcome::Failed);
-            again.failure = Some(failure);
-        }
-        again
+        output
     }
 
-    /// Runs a job. If the time budget ends it just as a violation appears, it gets the time that it needs.
-    fn run_despite_budget(&self, job: &Job) -> JobOutput {
+    /// Audits a seed whose `first` run has passed. The seed counts as passed only if it passes again with the same
+    /// digest.
+    fn audit(&self, seed: u64, mut first: JobOutput) -> JobOutput {
+        let mut second = self.run_to_verdict(&Job::Audit(seed));
+        second.witnessed.merge(std::mem::take(&mut first.witnessed));
+        if second.digest == first.digest {
+            return JobOutput { witnessed: second.witnessed, ..first };
+        }
+        let has_ended = second.outcome.is_some();
+        second.totals.events = if has_ended { first.totals.events } else { 0 };
+        if second.digest.is_some() {
+            let search = self.search;
+            let (Ok(text) | Err(text)) =
+                guarded(|| Ok(search.subject.describe_nondeterminism(&search.settings_of(seed))));
+            second.outcome = Some(Outcome::Failed);
+            second.failure = Some(Failed::Nondeterminism { seed, text });
+        }
+        second
+    }
+
+    /// Runs a job. If the time budget ends it just as a violation appears, runs it again without the budget.
+    fn run_to_verdict(&self, job: &Job) -> JobOutput {
         let output = self.run_here(job);
-        if !output.has_cut_suspect || self.search.is_cancelled() {
+        if !output.was_interrupted_while_failing || self.search.is_cancelled() {
             return output;
         }
-        Worker { is_over: &|| self.search.is_cancelled(), ..*self }.run_despite_budget(job)
+        Worker { search: self.search, is_over: &|| self.search.is_cancelled() }.run_to_verdict(job)
     }
 
-    /// Notes what an interrupted run had found.
-    pub(super) fn cut_short(&self, run: &CheckedEngine, output: &mut JobOutput) {
-        let monitor = run.shards[0].monitor.as_ref();
-        output.has_cut_suspect = monitor.is_some_and(|monitor| monitor.violated_at().is_some() || monitor.is_suspect());
-    }
-
-    /// Runs settings without their faults, and returns that run if its final reads get no answer either. The faults are
-    /// then not to blame, and the clients may never have reached the service.
-    fn control(&self, settings: &Settings) -> Option<JobOutput> {
+    /// Runs settings without their faults, as a control, and returns that run if its final reads get no answer either.
+    /// The faults are then not to blame, and the clients may never have reached the service.
+    fn unrecovered_without_faults(&self, settings: &Settings) -> Option<JobOutput> {
         let mut output = JobOutput::default();
-        guarded(|| self.run_counted(&without_faults(settings), &mut output)).ok()??;
-        (output.totals.activity.runs.unrecovered > 0).then_some(output)
+        let has_passed = matches!(guarded(|| self.run_as_seed(&without_faults(settings), &mut output)), Ok(Some(_)));
+        if has_passed && output.totals.activity.runs.unrecovered > 0 { Some(output) } else { None }
     }
 
-    /// Whether the search goes on after a job that is stuck. If its seed is so even without faults, most others will
+    /// Whether the search goes on after a job that is stuck. If a seed is stuck even without faults, most others will
     /// be too, and each would take the whole timeout.
-    fn may_pass_over(&self, job: &Job) -> bool {
+    fn may_skip_stuck(&self, job: &Job) -> bool {
         let &Job::Seed(seed) = job else { return true };
         let settings = self.search.settings_of(seed);
-        let calm = without_faults(&settings);
+        let fault_free = without_faults(&settings);
+        if fault_free == settings {
+            return false;
+        }
         let mut output = JobOutput::default();
-        calm != settings
-            && guarded(|| self.run_counted(&calm, &mut output)).is_ok()
-            && !matches!(output.failure, Some(Failed::Stuck { .. }))
+        let has_run = guarded(|| self.run_as_seed(&fault_free, &mut output)).is_ok();
+        has_run && !matches!(output.failure, Some(Failed::Stuck { .. }))
     }
 
+    /// Runs a job once. Invalid settings and panics become its failure.
     pub(crate) fn run_here(&self, job: &Job) -> JobOutput {
         let mut output = JobOutput::default();
         let result = guarded(|| match job {
-            &Job::Seed(seed) => self.run_seed(seed, &mut output),
-            &Job::Row { index, .. } => self.run_row(index, &mut output),
-            &Job::Audit(seed) => self.audit(seed, &mut output),
-            Job::Branches { path, turns, events_max } => self.branch(path, turns, *events_max, &mut output),
+            Job::Seed(seed) => self.run_seed(*seed, &mut output),
+            Job::Row { index, .. } => self.run_row(*index, &mut output),
+            Job::Audit(seed) => self.run_audit(*seed, &mut output),
+            Job::Branches { path, turns, events_max } => self.run_branches(path, turns, *events_max, &mut output),
         });
         if let Err(text) = result {
             output.outcome = Some(Outcome::Failed);
@@ -204,14 +223,17 @@ impl Worker<'_> {
 
     fn run_seed(&self, seed: u64, output: &mut JobOutput) -> Result<(), String> {
         let settings = self.search.settings_of(seed);
-        let path = Path { seed, turns: Vec::new() };
-        let Some(mut run) = self.run_counted(&settings, output)? else {
-            output.failed_path = output.failure.is_some().then_some(path);
+        let Some(mut run) = self.run_as_seed(&settings, output)? else {
+            if output.failure.is_some() {
+                output.failed_path = Some(Path::of_seed(seed));
+            }
             return Ok(());
         };
-        output.runs.push(reached_by(&mut run, path));
-        output.has_servers = Director::of(&run).is_some_and(Director::has_servers);
-        output.leads = Director::of(&run).map(Director::leads).unwrap_or_default();
+        output.runs.push(take_coverage(&mut run, Path::of_seed(seed)));
+        if let Some(director) = Director::of(&run) {
+            output.has_servers = director.has_servers();
+            output.fault_families = director.leads();
+        }
         Ok(())
     }
 
@@ -220,89 +242,104 @@ impl Worker<'_> {
         let (_, fault, settings) = &rows[index];
         let mut run = self.search.subject.start(settings, Purpose::Search)?;
         run.shards[0].activity = Some(Box::default());
-        if advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over).is_none() {
-            self.cut_short(&run, output);
+        if !self.advance_to(&mut run, Instant::MAX) {
+            output.record_interruption(&run);
             return Ok(());
         }
         output.witnessed.add(&*run);
         output.row = Observation::of(index, &run);
-        match run.scheduler.ended {
-            Some(Outcome::Completed) => output.totals = Summary { seeds: 0, ..totals_of(&*run) },
-            _ => output.failure = Some(Failed::of(&self.search.subject, &run, None)),
+        let mut failed = None;
+        if run.scheduler.ended == Some(Outcome::Completed) {
+            output.totals = Summary { seeds: 0, ..totals_of(&*run) };
+        } else {
+            output.failure = Some(Failed::of(&self.search.subject, &run, None));
+            failed = Some(fault.as_str());
         }
-        output.runs.push(reached_by(&mut run, Path { seed: settings.seed, turns: Vec::new() }));
-        let failed = output.failure.is_some().then_some(&**fault);
-        (self.search.progress)(super::Progress::Tabled { rows: rows.len(), failed });
+        output.runs.push(take_coverage(&mut run, Path::of_seed(settings.seed)));
+        (self.search.progress)(Progress::Tabled { rows: rows.len(), failed });
         Ok(())
     }
 
-    /// Starts a run that lists its visits of sites, if the search has a use for them.
-    pub(super) fn start(&self, settings: &Settings) -> Result<Box<CheckedEngine>, String> {
-        let mut run = self.search.subject.start(settings, Purpose::Search)?;
-        // The changes of fields only guide. No report shows them.
-        if let Some(coverage) = run.shards[0].coverage.as_mut().filter(|_| !self.search.is_guided) {
-            coverage.fields = None;
+    fn run_audit(&self, seed: u64, output: &mut JobOutput) -> Result<(), String> {
+        let mut run = self.search.subject.start_cold(&self.search.settings_of(seed), Purpose::Audit)?;
+        self.record_visits(&mut run);
+        if self.advance_to(&mut run, Instant::MAX) {
+            output.record_end(&self.search.subject, &run);
         }
-        Ok(self.surveying(run))
-    }
-
-    /// Runs share their cached activations only while they watch the same sites, so all of a search's do this.
-    fn surveying(&self, mut run: Box<CheckedEngine>) -> Box<CheckedEngine> {
-        if self.search.is_guided && Director::of(&run).is_some_and(Director::has_servers) {
-            Director::instruct(&mut run, |director| director.survey = Some(Survey::default()));
-        }
-        run
+        Ok(())
     }
 
     /// Runs settings to their end. If the run passes, counts it as a seed, and returns it.
-    fn run_counted(&self, settings: &Settings, output: &mut JobOutput) -> Result<Option<Box<CheckedEngine>>, String> {
+    fn run_as_seed(&self, settings: &Settings, output: &mut JobOutput) -> Result<Option<Box<CheckedEngine>>, String> {
         let mut run = self.start(settings)?;
         run.shards[0].activity = Some(Box::default());
-        if advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over).is_none() {
-            self.cut_short(&run, output);
+        if !self.advance_to(&mut run, Instant::MAX) {
+            output.record_interruption(&run);
             return Ok(None);
         }
-        output.totals.events = output.record_end(&self.search.subject, &run).events;
+        let report = output.record_end(&self.search.subject, &run);
         if output.failure.is_some() {
+            output.totals.events = report.events;
             return Ok(None);
         }
         output.totals = totals_of(&*run);
         Ok(Some(run))
     }
 
-    fn audit(&self, seed: u64, output: &mut JobOutput) -> Result<(), String> {
-        let mut run = self.surveying(self.search.subject.start_cold(&self.search.settings_of(seed), Purpose::Audit)?);
-        let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(()) };
-        output.record_end(&self.search.subject, &run);
-        Ok(())
+    /// Starts a run that records the coverage that this search uses.
+    pub(super) fn start(&self, settings: &Settings) -> Result<Box<CheckedEngine>, String> {
+        let mut run = self.search.subject.start(settings, Purpose::Search)?;
+        // The changes of fields only serve for guidance. No report shows them.
+        if !self.search.is_guided
+            && let Some(coverage) = &mut run.shards[0].coverage
+        {
+            coverage.fields = None;
+        }
+        self.record_visits(&mut run);
+        Ok(run)
+    }
+
+    /// Makes a run of a guided search list the sites that its servers visit. Audits do so too, because runs share their
+    /// cached activations only while they watch the same sites.
+    fn record_visits(&self, run: &mut CheckedEngine) {
+        if self.search.is_guided && Director::of(run).is_some_and(Director::has_servers) {
+            Director::instruct(run, |director| director.survey = Some(Survey::default()));
+        }
+    }
+
+    /// Advances a run to `until`, or to its end if that comes first. Returns false if it was interrupted.
+    pub(super) fn advance_to(&self, run: &mut CheckedEngine, until: Instant) -> bool {
+        advance(run, until, &mut |_| {}, self.is_over).is_some()
     }
 }
 
+/// Gives a run the new random choices of a turn, now or at the turn's visit of a site.
 pub(crate) fn take_turn(run: &mut CheckedEngine, turn: &Turn) {
     Director::instruct(run, |director| director.expect(turn));
 }
 
+/// Returns the time during which a run has random faults, in nanoseconds.
 pub(super) fn fault_window(run: &CheckedEngine) -> Range<u64> {
     Director::of(run).and_then(Director::fault_window).unwrap_or_default()
 }
 
-/// Takes what a run has reached since the last call.
-pub(super) fn reached_by(run: &mut CheckedEngine, path: Path) -> Reached {
-    let visits = Director::instruct(run, |director| director.survey.as_mut().map(Survey::take));
-    let taken = run.shards[0].coverage.as_deref_mut().map(|coverage| {
-        let fresh = coverage.fork();
-        std::mem::replace(coverage, fresh)
+/// Takes what a run has reached since the last call. `path` is how to repeat the run.
+pub(super) fn take_coverage(run: &mut CheckedEngine, path: Path) -> Reached {
+    let mut reached = Reached::nothing(path, run.settings.peers);
+    Director::instruct(run, |director| {
+        if let Some(survey) = &mut director.survey {
+            reached.visits = survey.take();
+        }
     });
-    let (hits, timeouts, work) = taken.map(|it| (it.hits, it.timeouts, it.work)).unwrap_or_default();
-    Reached {
-        path,
-        peers: run.settings.peers,
-        hits,
-        visits: visits.flatten().unwrap_or_default(),
-        timeouts,
-        window: fault_window(run),
-        work,
+    if let Some(coverage) = run.shards[0].coverage.as_deref_mut() {
+        let fresh = coverage.fork();
+        let recorded = std::mem::replace(coverage, fresh);
+        reached.hits = recorded.hits;
+        reached.timeouts = recorded.timeouts;
+        reached.work = recorded.work;
     }
+    reached.fault_window = fault_window(run);
+    reached
 }
 
 #[test]

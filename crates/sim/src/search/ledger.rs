@@ -1,34 +1,49 @@
 //! Shares work among alternatives, by what each has lately found for its work.
+//!
+//! This is stride scheduling (Waldspurger and Weihl, 1995): each alternative has a *pass*, which is its work so far
+//! divided by its share, and the one with the lowest pass runs next. A share is the alternative's weight, adjusted by
+//! its *novelty*: the number of coverage values that its runs were the first to reach.
 
 use std::collections::BTreeMap;
 
-/// The weight of earlier runs, after each run of an alternative.
-const MEMORY: f64 = 0.95;
+/// The factor by which the earlier runs of an alternative fade with each new one.
+const DECAY: f64 = 0.95;
 
-/// Novelty changes a share by at most this factor. It is only a sign of bugs, and so must starve no alternative.
+/// The largest factor by which novelty changes a share. Novelty is only a sign of bugs, so it must starve no
+/// alternative.
 const FACTOR_MAX: f64 = 2.0;
 
+/// The state of one alternative.
 #[derive(Default)]
 struct Account {
-    /// The weight of the alternative, before its novelty counts.
-    prior: f64,
-    /// Its work so far, each part divided by its share at that time. The lowest is next, as in stride scheduling
-    /// (Waldspurger and Weihl, 1995).
+    /// The alternative's share before novelty counts.
+    weight: f64,
+    /// The work so far, each part divided by the share at that time.
     pass: f64,
-    /// What the runs that are planned for this round will add to that.
+    /// What the runs that are planned for this round are expected to add to `pass`.
     reserved: f64,
-    /// Sums over its recent runs.
+    /// The number of recent runs. This sum and the next two fade by [`DECAY`].
     runs: f64,
     work: f64,
     novelty: f64,
 }
 
 impl Account {
-    fn rate(&self) -> f64 {
+    fn has_run(&self) -> bool {
+        self.runs > 0.0
+    }
+
+    fn novelty_per_work(&self) -> f64 {
         (self.novelty + 1.0) / (self.work + 1.0)
+    }
+
+    /// Returns the pass after the runs that are planned.
+    fn planned_pass(&self) -> f64 {
+        self.pass + self.reserved
     }
 }
 
+/// Decides which of several alternatives gets the next run.
 pub(super) struct Ledger<Key> {
     accounts: BTreeMap<Key, Account>,
 }
@@ -39,32 +54,26 @@ impl<Key: Copy + Ord> Ledger<Key> {
     }
 
     /// Adds an alternative, or changes its weight.
-    pub(super) fn offer(&mut self, key: Key, prior: f64) {
-        self.accounts.entry(key).or_default().prior = prior;
+    pub(super) fn set_weight(&mut self, key: Key, weight: f64) {
+        self.accounts.entry(key).or_default().weight = weight;
     }
 
-    fn share(&self, key: Key) -> f64 {
-        let tried = || self.accounts.values().filter(|account| account.runs > 0.0);
-        let mean_rate = tried().map(Account::rate).sum::<f64>() / tried().count() as f64;
-        let account = &self.accounts[&key];
-        let factor = if account.runs > 0.0 { account.rate() / mean_rate } else { 1.0 };
-        account.prior * factor.clamp(1.0 / FACTOR_MAX, FACTOR_MAX)
+    /// Charges the reservations of the last round that no run has settled. Otherwise an alternative whose jobs make no
+    /// runs would stay first for ever.
+    pub(super) fn begin_round(&mut self) {
+        for account in self.accounts.values_mut() {
+            account.pass += account.reserved;
+            account.reserved = 0.0;
+        }
     }
 
-    /// Returns the alternative that is furthest behind its share, and reserves the work of so many runs for it.
+    /// Returns the alternative that is furthest behind its share, and reserves the work of `runs(key)` runs for it.
     pub(super) fn next(&mut self, runs: impl Fn(Key) -> u64) -> Option<Key> {
-        let due = |account: &Account| account.pass + account.reserved;
-        let (&key, account) = self.accounts.iter().min_by(|a, b| due(a.1).total_cmp(&due(b.1)))?;
-        let mean = |account: &Account| (account.runs > 0.0).then(|| account.work / account.runs);
-        let work = mean(account).or_else(|| self.accounts.values().find_map(mean)).unwrap_or(1.0);
-        let stride = runs(key) as f64 * work / self.share(key);
+        let (&key, account) =
+            self.accounts.iter().min_by(|(_, a), (_, b)| a.planned_pass().total_cmp(&b.planned_pass()))?;
+        let stride = runs(key) as f64 * self.expected_work(account) / self.share(account);
         self.accounts.get_mut(&key)?.reserved += stride;
         Some(key)
-    }
-
-    /// An alternative whose runs have all come to nothing pays what it has reserved, or it would stay first for ever.
-    pub(super) fn begin_round(&mut self) {
-        self.accounts.values_mut().for_each(|account| account.pass += std::mem::take(&mut account.reserved));
     }
 
     /// Takes back what an alternative has reserved in this round.
@@ -72,15 +81,39 @@ impl<Key: Copy + Ord> Ledger<Key> {
         self.accounts.entry(key).or_default().reserved = 0.0;
     }
 
-    /// Counts one run. `novelty` is the number of values that no earlier run had reached.
+    /// Counts one run of an alternative, in place of its reservation. Ignores an alternative that has no weight yet.
     pub(super) fn record(&mut self, key: Key, work: u64, novelty: u64) {
-        let Some(share) = self.accounts.contains_key(&key).then(|| self.share(key)) else { return };
+        let Some(account) = self.accounts.get(&key) else { return };
+        let share = self.share(account);
+        let work = work.max(1) as f64;
         let account = self.accounts.entry(key).or_default();
         account.reserved = 0.0;
-        account.pass += work.max(1) as f64 / share;
-        account.runs = account.runs * MEMORY + 1.0;
-        account.work = account.work * MEMORY + work.max(1) as f64;
-        account.novelty = account.novelty * MEMORY + novelty as f64;
+        account.pass += work / share;
+        account.runs = account.runs * DECAY + 1.0;
+        account.work = account.work * DECAY + work;
+        account.novelty = account.novelty * DECAY + novelty as f64;
+    }
+
+    /// Returns an alternative's weight, scaled by how its novelty compares with the mean of all that have run.
+    fn share(&self, account: &Account) -> f64 {
+        if !account.has_run() {
+            return account.weight;
+        }
+        let mean = self.tried().map(Account::novelty_per_work).sum::<f64>() / self.tried().count() as f64;
+        let factor = account.novelty_per_work() / mean;
+        account.weight * factor.clamp(1.0 / FACTOR_MAX, FACTOR_MAX)
+    }
+
+    /// Estimates the work of an alternative's next run from its recent runs or, if it has none, from another's.
+    fn expected_work(&self, account: &Account) -> f64 {
+        if account.has_run() {
+            return account.work / account.runs;
+        }
+        self.tried().next().map_or(1.0, |other| other.work / other.runs)
+    }
+
+    fn tried(&self) -> impl Iterator<Item = &Account> {
+        self.accounts.values().filter(|account| account.has_run())
     }
 }
 
@@ -91,7 +124,8 @@ mod tests {
     /// Returns the runs of two alternatives of equal weight, given the work and the novelty of a run of each.
     fn runs(costs: [(u64, u64); 2]) -> [u64; 2] {
         let mut ledger = Ledger::new();
-        (0..2).for_each(|key| ledger.offer(key, 1.0));
+        ledger.set_weight(0, 1.0);
+        ledger.set_weight(1, 1.0);
         let mut runs = [0; 2];
         for _ in 0..1000 {
             ledger.begin_round();
@@ -106,7 +140,8 @@ mod tests {
     #[test]
     fn a_cancelled_turn_earns_the_others_no_share() {
         let mut ledger = Ledger::new();
-        (0..2).for_each(|key| ledger.offer(key, 1.0));
+        ledger.set_weight(0, 1.0);
+        ledger.set_weight(1, 1.0);
         for _ in 0..3 {
             ledger.begin_round();
             assert_eq!(ledger.next(|_| 1), Some(0));

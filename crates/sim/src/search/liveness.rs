@@ -15,6 +15,8 @@ use crate::{Report, Settings};
 /// The number of evenly spaced run prefixes to check. Also limits the number of prefixes that end at a request.
 const PREFIXES: u32 = 8;
 
+const NANOSECOND: Duration = Duration::from_nanos(1);
+
 /// Returns the settings with their workload, but without faults.
 #[must_use]
 pub fn without_faults(settings: &Settings) -> Settings {
@@ -39,23 +41,33 @@ pub(crate) fn is_liveness_failure(
     if let Symptom::Unrecovered { .. } = report.symptom() {
         return true;
     }
-    let Some(violation) = report.violations.first().filter(|violation| violation.event.is_none()) else {
-        return report.outcome == Outcome::TimeLimit;
+    // A violation without an event was found at the end of the run.
+    let violation = match report.violations.first() {
+        Some(violation) if violation.event.is_none() => violation,
+        _ => return report.outcome == Outcome::TimeLimit,
     };
     if subject.declares_liveness(&violation.property) {
         return true;
     }
-    let start = Duration::from_nanos(1);
-    let end = report.virtual_time;
+    let events_max = 4 * report.events + 10_000;
+    let prefixes = Prefixes { subject, property: &violation.property, events_max, is_cancelled };
+    let is_violated_initially = prefixes.verdicts(settings, &[NANOSECOND]) == [true];
+    let times = prefix_ends(settings, report.virtual_time);
+    is_violated_initially || prefixes.recovers(&without_faults(settings), &times) || prefixes.recovers(settings, &times)
+}
+
+/// Returns the times at which to check a run that has ended at `end`, in order: just after its first requests, at even
+/// intervals, at ever shorter times after its start, and at its time limit.
+fn prefix_ends(settings: &Settings, end: Duration) -> Vec<Duration> {
     let requests = settings.plan.faults.iter().filter(|timed| is_input(&timed.fault) && timed.at < end);
-    let mut times: Vec<Duration> = requests.map(|timed| timed.at + start).take(PREFIXES as usize).collect();
-    times.extend((1..=PREFIXES).flat_map(|index| [end / PREFIXES * index, end / (PREFIXES << index)]));
+    let mut times: Vec<Duration> = requests.map(|timed| timed.at + NANOSECOND).take(PREFIXES as usize).collect();
+    for index in 1..=PREFIXES {
+        times.push(end / PREFIXES * index);
+        times.push(end / (PREFIXES << index));
+    }
     times.push(settings.time_limit);
     times.sort();
-    let prefixes =
-        Prefixes { subject, property: &violation.property, events_max: 4 * report.events + 10_000, is_cancelled };
-    let recovers = |settings: &Settings| !prefixes.verdicts(settings, &times).is_sorted();
-    prefixes.verdicts(settings, &[start]) == [true] || recovers(&without_faults(settings)) || recovers(settings)
+    times
 }
 
 /// Judges the prefixes of runs by one property.
@@ -67,18 +79,32 @@ struct Prefixes<'a> {
 }
 
 impl Prefixes<'_> {
+    /// Whether the property is violated at one of these times, and holds again at a later one.
+    fn recovers(&self, settings: &Settings, times: &[Duration]) -> bool {
+        self.verdicts(settings, times).windows(2).any(|pair| pair == [true, false])
+    }
+
     /// Returns whether the run violates the property if it ends at each of these times, which are in order.
     fn verdicts(&self, settings: &Settings, times: &[Duration]) -> Vec<bool> {
         let Ok(mut run) = guarded(|| self.start(settings)) else { return Vec::new() };
-        let mut verdict = |time: Duration| match self.verdict(&mut run, Instant::ZERO + time) {
-            Some(is_violated) => Ok(is_violated),
-            // A monitor that cannot be copied gives only one verdict, and so needs a run for each.
-            None => {
-                let mut short = self.start(&Settings { time_limit: time, ..settings.clone() })?;
-                Ok(self.verdict(&mut short, Instant::MAX) == Some(true))
+        let mut verdicts = Vec::new();
+        for &time in times {
+            if (self.is_cancelled)() {
+                break;
             }
-        };
-        times.iter().take_while(|_| !(self.is_cancelled)()).map(|time| guarded(|| verdict(*time)) == Ok(true)).collect()
+            verdicts.push(guarded(|| self.is_violated_at(&mut run, settings, time)) == Ok(true));
+        }
+        verdicts
+    }
+
+    /// Advances the run of `settings` to `time`, and returns whether it would violate the property if it ended there.
+    fn is_violated_at(&self, run: &mut CheckedEngine, settings: &Settings, time: Duration) -> Result<bool, String> {
+        if let Some(is_violated) = self.verdict(run, Instant::ZERO + time) {
+            return Ok(is_violated);
+        }
+        // A monitor that cannot be copied gives only one verdict, and so needs a run for each.
+        let mut short = self.start(&Settings { time_limit: time, ..settings.clone() })?;
+        Ok(self.verdict(&mut short, Instant::MAX) == Some(true))
     }
 
     fn start(&self, settings: &Settings) -> Result<Box<CheckedEngine>, String> {
@@ -87,6 +113,8 @@ impl Prefixes<'_> {
         Ok(run)
     }
 
+    /// Advances a run, and returns whether it violates the property. A run that is cut short does not. Returns `None`
+    /// if the run goes on, and its monitor cannot be copied.
     fn verdict(&self, run: &mut CheckedEngine, until: Instant) -> Option<bool> {
         if run.events() > self.events_max
             || advance_within(run, until, self.events_max, &mut |_| {}, self.is_cancelled).is_none()

@@ -1,4 +1,4 @@
-//! Partial search results, and how they are merged.
+//! The result of one part of a search, with its failures before shrinking and the causes by which those are grouped.
 
 use std::time::Duration;
 
@@ -22,12 +22,15 @@ const SEEDS_MAX: usize = 10;
 /// The result of [`Search::run_part`](super::Search::run_part). Its serialized form is not portable between builds.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Part {
+    /// The counters of [`Summary::totals`](crate::evidence::Summary::totals). The first is the number of seeds that
+    /// passed.
     pub(crate) totals: [u64; 9],
     pub(crate) activity: Activity,
     pub(crate) witnessed: Witnessed,
     pub(crate) covered: Covered,
     #[serde(default)]
     pub(crate) growth: super::Growth,
+    /// The first failure.
     pub(crate) failure: Option<Failed>,
     /// The first run of each cause, if the search goes on after a failure.
     #[serde(default)]
@@ -47,7 +50,7 @@ impl Part {
     /// Whether a seed or a row has passed.
     pub(crate) fn has_pass(&self) -> bool {
         let [seeds, ..] = self.totals;
-        seeds > 0 || self.table.iter().flat_map(|table| &table.rows).any(|row| row.failure.is_none())
+        seeds > 0 || self.table.as_ref().is_some_and(|table| table.rows.iter().any(|row| row.failure.is_none()))
     }
 }
 
@@ -57,11 +60,11 @@ impl Part {
 pub struct Cause {
     /// The violated property, or else the run's outcome, `nondeterminism` or `invalid`.
     pub cause: String,
-    /// The source location of a panic, an exception or an assertion. Or else the name of an anomaly or of a program's
-    /// assertion, or a signal or an exit code.
+    /// The source location of a panic, an exception or an assertion. For other failures: the name of an anomaly or of a
+    /// program's assertion, a signal, or an exit code.
     #[serde(default)]
     pub location: Option<String>,
-    /// Where its first run has failed.
+    /// Where the first run with this cause has failed.
     #[serde(default)]
     pub place: Place,
     /// See [`Cause::name`].
@@ -75,8 +78,8 @@ pub struct Cause {
 
 impl Cause {
     fn new(cause: &str, location: Option<String>, place: Place, seed: u64) -> Self {
-        let (cause, name) = (cause.into(), String::new());
-        Self { cause, location, place: Place::default(), name, count: 1, seeds: vec![seed] }.at(place)
+        let name = name_of(cause, &place);
+        Self { cause: cause.into(), location, place, name, count: 1, seeds: vec![seed] }
     }
 
     /// Returns the cause of a failing run.
@@ -87,14 +90,11 @@ impl Cause {
         Self::new(cause, location_of(report.symptom()), place_of(report.symptom()), seed)
     }
 
-    /// Gives it a place, and the name that follows from that.
+    /// Sets the place, and the name that follows from it.
     #[doc(hidden)]
     #[must_use]
     pub fn at(self, place: Place) -> Self {
-        let name = match place.name() {
-            nowhere if nowhere.is_empty() => label(&self.cause).into(),
-            place => format!("{}/{place}", label(&self.cause)),
-        };
+        let name = name_of(&self.cause, &place);
         Self { place, name, ..self }
     }
 
@@ -112,30 +112,29 @@ impl Cause {
         self.name.clone()
     }
 
-    /// Whether it is the finding that a saved failure has under this name, of today's form or the former one.
+    /// Whether the name in a saved failure is this cause's [name](Cause::name) or its [former
+    /// name](Cause::former_name).
     pub(crate) fn is_named(&self, saved: &str) -> bool {
         saved == self.name || saved == self.former_name()
     }
 
-    /// Returns the name that older reports and saved failures have for it. That has a line number, and no role.
+    /// Returns the name that older reports and saved failures have for this cause. That name has a line number, and no
+    /// role.
     #[doc(hidden)]
     #[must_use]
     pub fn former_name(&self) -> String {
-        // An absolute path differs between machines.
-        let short = |location: &str| {
-            location
-                .rsplit('/')
-                .next()
-                .filter(|_| location.starts_with('/'))
-                .unwrap_or(location)
-                .trim_matches('"')
-                .to_string()
-        };
-        let location = self.location.as_deref().map(|location| format!("/{}", short(location))).unwrap_or_default();
-        format!("{}{location}", label(&self.cause))
+        let cause = label(&self.cause);
+        let Some(mut location) = self.location.as_deref() else { return cause.into() };
+        // An absolute path differs between machines, so only its last component counts.
+        if location.starts_with('/')
+            && let Some((_, last)) = location.rsplit_once('/')
+        {
+            location = last;
+        }
+        format!("{cause}/{}", location.trim_matches('"'))
     }
 
-    /// Whether it is a failure that a run can show.
+    /// Whether a single run can show this failure. Nondeterminism and invalid settings are not of that kind.
     pub(crate) fn is_of_a_run(&self) -> bool {
         !["nondeterminism", "invalid"].contains(&self.cause.as_str())
     }
@@ -145,7 +144,8 @@ impl Cause {
     pub fn add_to(self, causes: &mut Vec<Self>) {
         let key = self.key();
         let Some(same) = causes.iter_mut().find(|known| known.key() == key) else {
-            return causes.push(self);
+            causes.push(self);
+            return;
         };
         same.count += self.count;
         for seed in self.seeds {
@@ -160,46 +160,45 @@ impl Cause {
 /// A failure before shrinking.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Failed {
+    /// A run has ended with a failure.
     Run(Box<FailedRun>),
-    Nondeterminism {
-        seed: u64,
-        text: String,
-    },
-    Invalid {
-        seed: u64,
-        text: String,
-    },
+    /// Two runs that should be identical differ.
+    Nondeterminism { seed: u64, text: String },
+    /// The settings are invalid, or the protocol has panicked outside of its handlers.
+    Invalid { seed: u64, text: String },
     /// One thread never let another run. `run` is the JSON that replays this.
-    Stuck {
-        seed: u64,
-        text: String,
-        run: String,
-    },
+    Stuck { seed: u64, text: String, run: String },
 }
 
-/// The settings of a failed run, with a concrete plan.
+/// A run that has failed, before shrinking.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct FailedRun {
     pub(crate) report: Report,
+    /// A description of the failure.
     pub(crate) reason: String,
     #[serde(default)]
     pub(crate) names: Names,
+    /// For a branch, the time at which it diverged from the run of its seed.
     pub(crate) branched_at: Option<Duration>,
+    /// The settings that repeat the run, with a concrete plan.
     #[serde(with = "crate::settings::StoredSettings")]
     pub(crate) settings: Settings,
 }
 
 impl FailedRun {
-    /// Adds it to a list, unless that has a run of the same cause. Returns whether it is new.
+    /// Adds this run to a list, unless the list has a run of the same cause. Returns whether it was added.
     pub(crate) fn add_to(&self, examples: &mut Vec<Self>) -> bool {
         let key = Cause::of(&self.report, 0).key();
         let is_new = examples.iter().all(|example| Cause::of(&example.report, 0).key() != key);
-        examples.extend(is_new.then(|| self.clone()));
+        if is_new {
+            examples.push(self.clone());
+        }
         is_new
     }
 }
 
 impl Failed {
+    /// Describes a run that has ended without passing.
     pub(crate) fn of(subject: &Subject, run: &CheckedEngine, branched_at: Option<Duration>) -> Self {
         let report = run.report();
         let plan = run.concrete_plan();
@@ -207,42 +206,40 @@ impl Failed {
         let settings = Settings { plan, ..run.settings.clone() };
         match report.refused() {
             Some(Refusal::Stuck(text)) => {
-                return Self::Stuck { seed, text: text.into(), run: subject.case_of(&settings, &report) };
+                Self::Stuck { seed, text: text.into(), run: subject.case_of(&settings, &report) }
             }
-            Some(refusal) => return Self::Invalid { seed, text: refusal.why().into() },
-            None => {}
+            Some(refusal) => Self::Invalid { seed, text: refusal.why().into() },
+            None => {
+                let reason = reason(run);
+                let names = names_of(&run.shards);
+                Self::Run(Box::new(FailedRun { report, reason, names, branched_at, settings }))
+            }
         }
-        Self::Run(Box::new(FailedRun {
-            report,
-            reason: reason(run),
-            names: names_of(&run.shards),
-            branched_at,
-            settings,
-        }))
     }
 
-    /// Whether a check has failed, as opposed to a handler or a process.
-    pub(crate) fn is_violation(&self) -> bool {
+    /// Whether a check has failed or a panic was caught, as opposed to the crash of a handler or a process.
+    pub(super) fn is_violation(&self) -> bool {
         let Self::Run(run) = self else { return false };
-        let violation = run.report.violations.first();
-        violation.is_some_and(|it| it.property != "no_panic") || matches!(run.report.symptom(), Symptom::Panic { .. })
+        let violates_property = run.report.violations.first().is_some_and(|violation| violation.property != "no_panic");
+        violates_property || matches!(run.report.symptom(), Symptom::Panic { .. })
     }
 
-    /// Returns what a failure amounts to if its run passes the next time.
-    pub(crate) fn unrepeated(self) -> Self {
+    /// Turns a failure into what it shows if its run passes the next time.
+    pub(super) fn into_nondeterminism(self) -> Self {
         match self {
             Self::Run(run) => Self::Nondeterminism { seed: run.settings.seed, text: unrepeated(&run.reason) },
             Self::Invalid { seed, text } | Self::Stuck { seed, text, .. } => {
                 Self::Nondeterminism { seed, text: unrepeated(&text) }
             }
-            differing => differing,
+            Self::Nondeterminism { .. } => self,
         }
     }
 
-    /// Returns the settings of a run in which the service has not recovered.
-    pub(crate) fn unrecovered(&self) -> Option<&Settings> {
+    /// Returns the settings of the run, if its failure is that the final reads have got no answer.
+    pub(super) fn unrecovered_settings(&self) -> Option<&Settings> {
         let Self::Run(run) = self else { return None };
-        (self.cause().cause == RECOVERS && run.settings.plan.final_reads().is_some()).then_some(&run.settings)
+        let has_final_reads = run.settings.plan.final_reads().is_some();
+        if has_final_reads && self.cause().cause == RECOVERS { Some(&run.settings) } else { None }
     }
 
     pub(crate) fn cause(&self) -> Cause {
@@ -255,13 +252,19 @@ impl Failed {
     }
 }
 
-/// Describes a failure that has happened only once.
+/// Describes a failure that has not come again when its run was repeated.
 pub(crate) fn unrepeated(reason: &str) -> String {
     format!(
         "the protocol is nondeterministic: a run has failed, and has passed when it was repeated. Look for state that \
          outlives a run, such as a global variable or a file, and for the wall clock or unseeded randomness.\n\
          The first time, {reason}"
     )
+}
+
+/// See [`Cause::name`].
+fn name_of(cause: &str, place: &Place) -> String {
+    let place = place.name();
+    if place.is_empty() { label(cause).into() } else { format!("{}/{place}", label(cause)) }
 }
 
 fn name_of_status(status: ExitStatus) -> Option<String> {
@@ -271,11 +274,13 @@ fn name_of_status(status: ExitStatus) -> Option<String> {
     }
 }
 
-/// Returns all that tells a symptom from the others of its property.
+/// Returns what distinguishes a symptom from other failures of the same property.
 fn place_of(symptom: &Symptom) -> Place {
     let mut place = symptom.place().cloned().unwrap_or_default();
+    if !place.file.is_empty() || !place.error.is_empty() {
+        return place;
+    }
     let error = match symptom {
-        _ if !place.file.is_empty() || !place.error.is_empty() => return place,
         Symptom::Exit { status, .. } => name_of_status(*status),
         Symptom::Unrecovered { .. } => None,
         _ => location_of(symptom),

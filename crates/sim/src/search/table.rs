@@ -1,7 +1,8 @@
-//! The runs with one fault each with which a search of services begins, and what each fault does to each service.
+//! The fault table. A search of services begins with one run for each fault, and records what it does to each service.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::ops::Range;
 
 use rumormill_core::Duration;
 use rumormill_core::facts::Symptom;
@@ -21,11 +22,11 @@ use crate::shard::activity::{is_disturbance, names_of};
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Table {
-    /// The seed of all its runs.
+    /// The seed of all runs in the table.
     pub seed: u64,
     /// The names of the columns.
     pub services: Vec<String>,
-    /// One for each fault that was tried.
+    /// One row for each fault that was tried.
     pub rows: Vec<Row>,
     /// The faults that were left out, for lack of time or because a simpler one fails already.
     pub untried: Vec<String>,
@@ -35,9 +36,9 @@ pub struct Table {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Row {
-    /// Its fault, such as `kill db for 2s`. As the experiment's parameter `fault`, this text repeats the run.
+    /// The run's fault, such as `kill db for 2s`. As the experiment's parameter `fault`, this text repeats the run.
     pub fault: String,
-    /// One for each service.
+    /// One cell for each service.
     pub cells: Vec<Cell>,
     /// The first line of why the run fails, if it does.
     pub failure: Option<String>,
@@ -47,24 +48,24 @@ pub struct Row {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Cell {
-    /// The worst that happens to it.
+    /// The worst that happens to the service.
     pub effect: Effect,
-    /// If it recovers or restarts: the time from the fault's end until it works for good.
+    /// If the service recovers or restarts: the time from the fault's end until it works for good.
     pub seconds: Option<f64>,
 }
 
-/// See [`Cell`].
+/// How a service reacts to a fault.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Effect {
-    /// None of its checks fails.
+    /// None of the service's checks fails.
     Unaffected,
-    /// It fails for a while.
+    /// The service fails for a while.
     Recovers,
-    /// It exits by itself, and works after a restart.
+    /// The service exits by itself, and works after a restart.
     Restarts,
-    /// It does not work again in time.
+    /// The service does not work again in time.
     NeverRecovers,
     /// Another failure has ended the run too early to tell.
     #[default]
@@ -90,34 +91,42 @@ pub enum Round {
     Calm,
     /// A brief fault of one service.
     Brief,
-    /// One that outlasts the usual timeouts.
+    /// A fault of one service that outlasts the usual timeouts.
     Long,
-    /// A fault of two services. It tells nothing new while that of one fails.
+    /// A fault of two services at once, which tells nothing new as long as a fault of one service fails.
     Pairs,
 }
 
-/// The rows that a search is to run.
+/// The plan of a [`Table`]: the rows with which a search opens, before it runs its seeds.
 #[derive(Clone, Debug, Default)]
 pub struct Opening {
-    /// The round, the fault and the settings of each.
+    /// The round, the text of the fault and the settings of each row.
     pub rows: Vec<(Round, String, Settings)>,
-    /// Whether the rows leave half of the time budget to the seeds.
+    /// Whether the rows leave half of the time budget to the seeds. They do if the services have a test harness.
     pub shares_time: bool,
 }
 
 impl Opening {
-    /// Services without a harness pass only once each has had each fault.
+    /// Returns why a search with this table is inconclusive, if it is. Services without a harness pass only once each
+    /// has had each fault.
     pub(crate) fn gap_of(&self, table: &Table) -> Option<Inconclusive> {
-        let is_untried =
-            |(round, fault, _): &(Round, String, Settings)| *round != Round::Pairs && table.untried.contains(fault);
+        if self.shares_time {
+            return None;
+        }
         let why = "the time ran out before each service had had each fault. Raise --time-budget, or add --table=false";
-        (!self.shares_time && self.rows.iter().any(is_untried)).then(|| Inconclusive::new(Gap::NoEvidence, why))
+        for (round, fault, _) in &self.rows {
+            if *round != Round::Pairs && table.untried.contains(fault) {
+                return Some(Inconclusive::new(Gap::NoEvidence, why));
+            }
+        }
+        None
     }
 }
 
-/// A row before the columns of all rows are known.
+/// The result of one row, before the columns of all rows are known.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Observation {
+    /// The row's index in [`Opening::rows`].
     index: usize,
     /// The cells, by the number of their host and the name of their column.
     cells: BTreeMap<(u32, String), Cell>,
@@ -125,47 +134,86 @@ pub(crate) struct Observation {
 }
 
 impl Observation {
-    /// Reads a run that has ended, and has recorded its activity.
+    /// Reads a run that has ended, and has recorded its activity. Returns `None` if it has not tracked its services'
+    /// health.
     pub(crate) fn of(index: usize, run: &CheckedEngine) -> Option<Self> {
         let recovery = Director::of(run)?.recovery()?;
         let report = run.report();
         let names = names_of(&run.shards);
-        let applied = || run.shards[0].applied();
-        let faults = || applied().filter(|entry| is_disturbance(&entry.fault)).map(|entry| entry.at);
-        let ready = applied().find(|entry| matches!(entry.fault, Fault::AwaitReady { .. })).map(|entry| entry.at);
-        let began = faults().min().or(ready).unwrap_or_default();
-        let ended = faults().max().unwrap_or(began);
-        let is_time_up = matches!(report.symptom(), Symptom::Unrecovered { .. });
-
+        let judge = Judge {
+            fault_time: fault_time(run),
+            has_recovery_begun: recovery.has_begun,
+            is_time_up: matches!(report.symptom(), Symptom::Unrecovered { .. }),
+        };
         let mut cells = BTreeMap::new();
         for (&(peer, is_of_tests), changes) in &recovery.changes {
-            let has_been = |wanted| changes.iter().any(|&(time, health)| time >= began && health == wanted);
-            // A frozen service runs no check that could fail.
-            let was_frozen = applied().any(|entry| matches!(entry.fault, Fault::Pause { .. }) && entry.names(peer));
-            let &(since, last) = changes.last()?;
-            let effect = match last {
-                Health::Lost => Effect::NeverRecovers,
-                _ if !recovery.has_begun && !is_time_up => Effect::Unknown,
-                Health::Well if has_been(Health::Restarted) => Effect::Restarts,
-                Health::Well if has_been(Health::Ill) || was_frozen => Effect::Recovers,
-                Health::Well => Effect::Unaffected,
-                _ if is_time_up && recovery.has_begun => Effect::NeverRecovers,
-                _ => Effect::Unknown,
-            };
-            let seconds = Duration::from_nanos(since.saturating_sub(ended)).as_secs_f64();
-            let seconds = matches!(effect, Effect::Recovers | Effect::Restarts).then_some(seconds);
             let name = names.of(peer);
             let column = if is_of_tests { format!("tests in {name}") } else { name.to_string() };
-            cells.insert((peer, column), Cell { effect, seconds });
+            cells.insert((peer, column), judge.cell(changes, was_frozen(run, peer))?);
         }
         let failure = without_output(report.failure_text()).lines().next().map(String::from);
         Some(Self { index, cells, failure })
     }
 }
 
+/// Returns the time from the beginning of a row's fault to its end, in nanoseconds. Without a fault, both are the time
+/// at which the hosts were ready.
+fn fault_time(run: &CheckedEngine) -> Range<u64> {
+    let shard = &run.shards[0];
+    let times: Vec<u64> = shard.applied().filter(|entry| is_disturbance(&entry.fault)).map(|entry| entry.at).collect();
+    if let (Some(&first), Some(&last)) = (times.iter().min(), times.iter().max()) {
+        return first..last;
+    }
+    let ready = shard.applied().find(|entry| matches!(entry.fault, Fault::AwaitReady { .. }));
+    let time = ready.map_or(0, |entry| entry.at);
+    time..time
+}
+
+fn was_frozen(run: &CheckedEngine, peer: u32) -> bool {
+    run.shards[0].applied().any(|entry| matches!(entry.fault, Fault::Pause { .. }) && entry.names(peer))
+}
+
+/// Decides the cells of one row.
+struct Judge {
+    /// See [`fault_time`].
+    fault_time: Range<u64>,
+    /// Whether the run has come to the point at which the services are expected to recover.
+    has_recovery_begun: bool,
+    /// Whether the run has ended because some service did not recover in time.
+    is_time_up: bool,
+}
+
+impl Judge {
+    /// Returns the cell of a service, given the changes of its health with their times. Returns `None` if it has none.
+    fn cell(&self, changes: &[(u64, Health)], was_frozen: bool) -> Option<Cell> {
+        let &(last_change, last_health) = changes.last()?;
+        let effect = match last_health {
+            Health::Lost => Effect::NeverRecovers,
+            _ if !self.has_recovery_begun && !self.is_time_up => Effect::Unknown,
+            Health::Well if self.has_been(changes, Health::Restarted) => Effect::Restarts,
+            // A frozen service runs no check that could fail.
+            Health::Well if self.has_been(changes, Health::Ill) || was_frozen => Effect::Recovers,
+            Health::Well => Effect::Unaffected,
+            _ if self.is_time_up && self.has_recovery_begun => Effect::NeverRecovers,
+            _ => Effect::Unknown,
+        };
+        let mut seconds = None;
+        if matches!(effect, Effect::Recovers | Effect::Restarts) {
+            seconds = Some(Duration::from_nanos(last_change.saturating_sub(self.fault_time.end)).as_secs_f64());
+        }
+        Some(Cell { effect, seconds })
+    }
+
+    /// Whether a service has changed to this health since the fault began.
+    fn has_been(&self, changes: &[(u64, Health)], wanted: Health) -> bool {
+        changes.iter().any(|&(time, health)| time >= self.fault_time.start && health == wanted)
+    }
+}
+
 impl Table {
+    /// Lays out the rows that have run, with a column for each service that any of them has seen.
     pub(crate) fn of(opening: &Opening, seed: u64, observed: &[Observation]) -> Self {
-        let columns = std::collections::BTreeSet::from_iter(observed.iter().flat_map(|row| row.cells.keys()));
+        let columns: BTreeSet<_> = observed.iter().flat_map(|row| row.cells.keys()).collect();
         let services = columns.iter().map(|(_, name)| name.clone()).collect();
         let mut table = Self { seed, services, ..Self::default() };
         for (index, (_, fault, _)) in opening.rows.iter().enumerate() {
@@ -179,7 +227,7 @@ impl Table {
         table
     }
 
-    /// Whether it has more than the run without a fault.
+    /// Whether the table has more rows than the run without a fault.
     #[must_use]
     pub fn has_faults(&self) -> bool {
         self.rows.len() > 1
