@@ -13,9 +13,9 @@ fn a_violation_is_reported_with_its_property_and_time() {
     let report = run(folder.path(), [&arguments[..], &["--json"]].concat()).expect(1).json();
     assert_eq!(report["outcome"], "violated");
     let checks = report["checks"].as_array().unwrap();
-    assert!(checks.contains(&json!("everyone_has_all")) && checks.contains(&json!("delivered_was_sent")), "{checks:?}");
+    assert!(checks.contains(&json!("eventual_delivery")) && checks.contains(&json!("delivered_was_sent")), "{checks:?}");
     let violations = report["violations"].as_array().unwrap();
-    assert_eq!((violations.len(), &violations[0]["property"]), (1, &json!("everyone_has_all")), "{violations:?}");
+    assert_eq!((violations.len(), &violations[0]["property"]), (1, &json!("eventual_delivery")), "{violations:?}");
     assert_eq!((&violations[0]["at_s"], &violations[0]["event"]), (&json!(60.0), &Value::Null));
     // The replay reproduces the violation.
     let name = report["run"].as_str().unwrap();
@@ -49,24 +49,24 @@ fn a_recorded_run_is_checked_against_trace_properties() {
     for word in ["delivered_was_sent", "inactive_while_down", "done_means_targets_met", "holds", "events read"] {
         assert!(output.out.contains(word), "no {word:?} in {}", output.out);
     }
-    let one = run(folder.path(), ["check", name, "--property", "down_is_silent", "--json"]).expect(0).json();
+    let one = run(folder.path(), ["check", name, "--property", "inactive_while_down", "--json"]).expect(0).json();
     assert_eq!(one["checked"].as_array().unwrap().len(), 1, "{one:#}");
-    let of_state = ["check", name, "--property", "everyone_has_all"];
+    let of_state = ["check", name, "--property", "eventual_delivery"];
     run(folder.path(), of_state).expect(2).expect_stderr(&["no trace property among eventual_delivery"]);
-    let slip = ["check", name, "--property", "down_is_slient"];
-    run(folder.path(), slip).expect(2).expect_stderr(&["down_is_slient", "did you mean inactive_while_down?"]);
+    let slip = ["check", name, "--property", "inactive_while_dwon"];
+    run(folder.path(), slip).expect(2).expect_stderr(&["inactive_while_dwon", "did you mean inactive_while_down?"]);
     run(folder.path(), ["check", "nothing"]).expect(2).expect_stderr(&["nothing"]);
 }
 
 #[test]
-fn check_flag_resolves_labels_to_property_names() {
-    for (name, label) in [
+fn a_property_has_one_name_in_json_however_it_was_selected() {
+    for (stored, name) in [
         ("journals_differ", "state_machine_safety"),
         ("committed_for_good", "one_entry_per_index"),
         ("everyone_has_all", "eventual_delivery"),
         ("down_is_silent", "inactive_while_down"),
     ] {
-        for wanted in [name, label] {
+        for wanted in [stored, name] {
             let arguments = ["run", "raft", "--entries", "3", "--no-record", "--json", "--check", wanted];
             assert_eq!(run(folder().path(), arguments).expect(0).json()["checks"], json!([name]), "{wanted}");
         }
@@ -75,8 +75,8 @@ fn check_flag_resolves_labels_to_property_names() {
 
 #[test]
 fn unknown_property_is_rejected() {
-    let arguments = ["run", "flood", "--check", "evryone_has_all", "--no-record"];
-    run(folder().path(), arguments).expect(2).expect_stderr(&["evryone_has_all", "did you mean eventual_delivery?"]);
+    let arguments = ["run", "flood", "--check", "evntual_delivery", "--no-record"];
+    run(folder().path(), arguments).expect(2).expect_stderr(&["evntual_delivery", "did you mean eventual_delivery?"]);
     let file = folder();
     let text = rumormill_test_kit::FLOOD_EXPERIMENTS[0].1.replace("check = []", "check = [\"unity\"]");
     std::fs::write(file.path().join("mine.star"), text).unwrap();
@@ -88,7 +88,7 @@ fn trace_properties_are_checked_for_real_peers() {
     let arguments = ["run", "flood", "--as", "processes", "--peers", "4", "--check", "all", "--json"];
     let folder = folder();
     let report = run(folder.path(), arguments).expect(0).json();
-    assert_eq!(report["checks"], json!(["delivered_was_sent", "down_is_silent", "done_means_targets_met"]));
+    assert_eq!(report["checks"], json!(["delivered_was_sent", "inactive_while_down", "done_means_targets_met"]));
     assert_eq!(report["violations"], json!([]));
     let name = report["run"].as_str().unwrap();
     let checked = run(folder.path(), ["check", name, "--json"]).expect(0).json();

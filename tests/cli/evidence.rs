@@ -38,7 +38,7 @@ fn a_passing_search_reports_its_activity_statistics() {
     assert_eq!(activity["virtual_time"], json!({"secs": 4, "nanos": 500_000_000}));
     assert_eq!((&activity["faults"], &found["faults_applied"]), (&json!({"heal": 3}), &json!(3)));
     assert_eq!(found["checked"], json!(["linearizable"]));
-    assert_eq!(summary["vacuous"], json!(["delivered_was_sent", "down_is_silent", "done_means_targets_met"]));
+    assert_eq!(summary["vacuous"], json!(["delivered_was_sent", "inactive_while_down", "done_means_targets_met"]));
     let lines = ["checked: linearizable\n", "time: 4.5 s", "3 on_start", "operations: read ", ": 3 heal"];
     explore(&body, faults, &["--verbose"]).expect(0).expect_stdout(&lines);
 }

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use rumormill::core::property::current_name;
 use rumormill::trace::Run;
 use serde_json::Value;
 
@@ -28,7 +29,7 @@ pub fn assert_run_opens(directory: &Path, property: &str) {
     assert_contains(&serde_json::to_value(explanation).unwrap(), &stored("explanation.json"), "explanation.json");
 }
 
-/// Asserts that `found` equals `released`, except that its objects may have further fields.
+/// Asserts that `found` equals `released`, except that its objects may have further fields, and properties their current names.
 fn assert_contains(found: &Value, released: &Value, path: &str) {
     match (found, released) {
         (Value::Object(_), Value::Object(fields)) => {
@@ -37,6 +38,7 @@ fn assert_contains(found: &Value, released: &Value, path: &str) {
         (Value::Array(found), Value::Array(items)) if found.len() == items.len() => {
             found.iter().zip(items).for_each(|(found, item)| assert_contains(found, item, &format!("{path}[]")));
         }
+        (_, Value::String(text)) => assert_eq!(found, current_name(text), "{path}"),
         _ => assert_eq!(found, released, "{path}"),
     }
 }

@@ -53,7 +53,7 @@ async fn exploration_saves_shrunk_counterexample() {
     assert!(shrink["peers"][1].as_u64().unwrap() <= 4 && shrink["faults"][1].as_u64().unwrap() <= 2, "{shrink}");
     assert!(shrink["messages"][1].as_u64() < shrink["messages"][0].as_u64(), "{shrink}");
     assert_eq!(found["seed"], json!(truth[0]), "the lowest");
-    assert_eq!((&found["property"], &found["outcome"]), (&json!("everyone_has_all"), &json!("violated")), "{found}");
+    assert_eq!((&found["property"], &found["outcome"]), (&json!("eventual_delivery"), &json!("violated")), "{found}");
     // The counterexample is in the gallery, and its recorded run fails in the same way.
     let experiments = lab.get("/api/experiments").await;
     let kept = experiments["experiments"].as_array().unwrap().iter().find(|one| one["name"] == found["experiment"]);

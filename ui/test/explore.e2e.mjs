@@ -74,14 +74,9 @@ async function explained(lab) {
   await lab.click("open-found");
   await page.waitForSelector(id("failure"));
   const [{ property, text }] = (await openRun(page)).violations;
-  const labels = {
-    journals_differ: "state_machine_safety",
-    committed_for_good: "one_entry_per_index",
-    everyone_has_all: "eventual_delivery",
-  };
   await holds("the failure names the property and its cause", async () => {
     const shown = await lab.text("failure");
-    return shown.includes(labels[property] ?? property) && shown.includes(text);
+    return shown.includes(property) && shown.includes(text);
   });
   await holds("the event that causes the failure is selected", async () => {
     return (await lab.attribute("event", "event")) === (await lab.attribute("failure", "event"));

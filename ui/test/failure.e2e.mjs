@@ -20,7 +20,7 @@ import { visit } from "./visit.mjs";
 
 /** The diagram's left gutter, right margin and axis height, in pixels. */
 const [GUTTER, MARGIN, AXIS] = [64, 14, 22];
-/** The label under which the violated property `everyone_has_all` is displayed. */
+/** The violated property. */
 const LABEL = "eventual_delivery";
 
 async function open(lab, run, view) {

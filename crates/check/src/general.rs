@@ -6,7 +6,7 @@ use rumormill_core::property::Property;
 use crate::{DeliveredWasSent, DoneMeansTargetsMet, NobodyActsWhileDown};
 
 /// The general properties that check the runtime itself. A protocol cannot violate them.
-pub const RUNTIME_PROPERTIES: [&str; 2] = ["delivered_was_sent", "down_is_silent"];
+pub const RUNTIME_PROPERTIES: [&str; 2] = ["delivered_was_sent", "inactive_while_down"];
 
 /// Returns the properties that apply to every protocol. All are trace properties.
 #[must_use]
@@ -18,7 +18,7 @@ pub fn general<P: Protocol>() -> Vec<Property<P>> {
             DeliveredWasSent::default,
         ),
         Property::on_trace(
-            "down_is_silent",
+            "inactive_while_down",
             "a crashed peer does nothing until it restarts",
             NobodyActsWhileDown::default,
         ),

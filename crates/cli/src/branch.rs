@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Peers};
 use rumormill_experiment::{Problem, read_faults};
-use rumormill_run::{Change, Order, Resolved};
+use rumormill_run::{Change, RunRequest, Resolved};
 
 use super::args::assignments;
 use super::{CommandResult, Context, JsonArgs, Run, run};
@@ -51,8 +51,8 @@ impl Run for BranchArgs {
         let at = workbench.branch_time(recorded.file(), span("at", &self.at)?)?;
         let resolved = workbench.branch(recorded.file(), at, &change)?;
         let record = if self.no_record { None } else { Some(context.folders.runs.clone()) };
-        let order = Order { record, ..resolved.order };
-        run::run_and_report(Resolved { order, ..resolved }, workbench, self.json, false)
+        let run_request = RunRequest { record, ..resolved.run_request };
+        run::run_and_report(Resolved { run_request, ..resolved }, workbench, self.json, false)
     }
 }
 

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use rumormill_core::explanation::Names;
-use rumormill_core::property::label;
 use rumormill_run::Rechecked;
 use rumormill_trace::Logs;
 
@@ -80,7 +79,7 @@ fn show(checked: &Rechecked, names: &Names) {
             console::style("holds").green()
         };
         table.add_row([
-            output::strong_cell(label(property.name)),
+            output::strong_cell(property.name),
             verdict.to_string().into(),
             output::quiet_cell(property.about),
         ]);
@@ -92,7 +91,7 @@ fn show(checked: &Rechecked, names: &Names) {
     for property in &checked.not_checked {
         output::note(&format!(
             "{} is evaluated on {}: run the experiment again to check it",
-            label(property.name),
+            property.name,
             property.of
         ));
     }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use rumormill_experiment::{Experiment, Problems};
 use rumormill_run::cluster::Work;
-use rumormill_run::{Found, Order, SearchRequest, Step, Workbench};
+use rumormill_run::{Found, RunRequest, SearchRequest, Step, Workbench};
 
 use super::args::{Choice, JsonArgs, Seeds, positive_duration, seeds, threads};
 use super::budget::Budget;
@@ -91,27 +91,27 @@ pub(crate) struct SearchArgs {
 impl Run for ExploreArgs {
     fn run(self, context: &Context) -> CommandResult {
         let workbench = context.workbench()?;
-        let order = chosen(&self.choice)?;
+        let run_request = chosen(&self.choice)?;
         if self.exhaustive.exhaustive {
-            self.check_exhaustively(&workbench, order)
+            self.check_exhaustively(&workbench, run_request)
         } else {
-            self.search.run(&workbench, &order, self.choice.threads, &self.mutation)
+            self.search.run(&workbench, &run_request, self.choice.threads, &self.mutation)
         }
     }
 }
 
 impl ExploreArgs {
-    fn check_exhaustively(self, workbench: &Workbench, order: Order) -> CommandResult {
+    fn check_exhaustively(self, workbench: &Workbench, run_request: RunRequest) -> CommandResult {
         let _heartbeat = Heartbeat::start();
-        if let Ok(experiment) = workbench.gallery.find(&order.experiment) {
-            print_notes(&experiment, &order.values);
+        if let Ok(experiment) = workbench.gallery.find(&run_request.experiment) {
+            print_notes(&experiment, &run_request.values);
         }
         let seed = self.search.seed.unwrap_or(1);
         let request = SearchRequest {
             threads: threads(self.choice.threads),
             time_budget: self.search.time_budget,
             failures: self.search.failures,
-            ..SearchRequest::new(order, seed..=seed)
+            ..SearchRequest::new(run_request, seed..=seed)
         };
         self.exhaustive.run(workbench, &request, self.search.json, self.search.findings.steps)
     }
@@ -126,27 +126,27 @@ impl SearchArgs {
     pub(crate) fn run(
         self,
         workbench: &Workbench,
-        order: &Order,
+        run_request: &RunRequest,
         thread_count: Option<u32>,
         mutation: &MutateArgs,
     ) -> CommandResult {
         let budget = Budget::starting_now(self.time_budget);
         let _heartbeat = Heartbeat::start();
         if mutation.mutate || mutation.mutant.is_some() {
-            workbench.check_mutable(order)?;
+            workbench.check_mutable(run_request)?;
         }
         let workbench = &self.with_program_options(workbench, mutation);
-        let experiment = workbench.gallery.find(&order.experiment).ok();
+        let experiment = workbench.gallery.find(&run_request.experiment).ok();
         if let Some(experiment) = &experiment {
-            print_notes(experiment, &order.values);
+            print_notes(experiment, &run_request.values);
         }
-        let mut request = self.request(order, experiment.as_ref(), thread_count);
+        let mut request = self.request(run_request, experiment.as_ref(), thread_count);
         let report =
             ReportArgs { failures: self.failures.clone(), csv: None, findings: self.findings.clone(), json: self.json };
         let previous = previous_findings(&self.findings)?;
         if self.is_sharded() {
-            let SearchRequest { order, seeds, is_guided, keep_going, time_budget, .. } = request;
-            let job = workbench.job(&order, seeds, Work::Explore { is_guided, all: keep_going, time_budget })?;
+            let SearchRequest { run_request, seeds, is_guided, keep_going, time_budget, .. } = request;
+            let job = workbench.job(&run_request, seeds, Work::Explore { is_guided, all: keep_going, time_budget })?;
             return cluster::run(job, &self.cluster, thread_count, &report, workbench);
         }
 
@@ -160,7 +160,7 @@ impl SearchArgs {
         let found = self.search_with_bar(workbench, &request, &command, &interrupt)?;
         mutate::check_reached(&found)?;
         let reporter = Reporter {
-            title: &title_of(order, experiment.as_ref(), &found),
+            title: &title_of(run_request, experiment.as_ref(), &found),
             command,
             args: &report,
             previous,
@@ -190,13 +190,13 @@ impl SearchArgs {
     }
 
     /// Translates the options into a request.
-    fn request(&self, order: &Order, experiment: Option<&Experiment>, thread_count: Option<u32>) -> SearchRequest {
-        let mut order = order.clone();
+    fn request(&self, run_request: &RunRequest, experiment: Option<&Experiment>, thread_count: Option<u32>) -> SearchRequest {
+        let mut run_request = run_request.clone();
         if self.seed.is_some() && experiment.is_some_and(Experiment::is_compose_file) {
-            order.values.entry("table".into()).or_insert(false.into());
+            run_request.values.entry("table".into()).or_insert(false.into());
         }
         SearchRequest {
-            order,
+            run_request,
             seeds: self.seed_range(),
             seeds_min: if self.has_limit() { None } else { Some(SEEDS_MIN) },
             time_budget: self.time_budget,
@@ -255,10 +255,10 @@ impl SearchArgs {
 }
 
 /// Returns the title of the report, which names the experiment and its mutant, if any.
-fn title_of(order: &Order, experiment: Option<&Experiment>, found: &Found) -> String {
+fn title_of(run_request: &RunRequest, experiment: Option<&Experiment>, found: &Found) -> String {
     let title = match experiment {
         Some(experiment) => &experiment.title,
-        None => &order.experiment,
+        None => &run_request.experiment,
     };
     match &found.mutant {
         Some(name) => format!("{title}, mutant `{name}`"),

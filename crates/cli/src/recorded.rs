@@ -8,7 +8,7 @@ use comfy_table::Cell;
 use rumormill_core::Outcome;
 use rumormill_core::explanation::Names;
 use rumormill_experiment::Gallery;
-use rumormill_run::{Order, Replayed, Workbench};
+use rumormill_run::{RunRequest, Replayed, Workbench};
 use rumormill_trace::{Listed, Logs, RunFile, Summary};
 use serde_json::json;
 
@@ -309,8 +309,8 @@ fn run_saved(
     interrupt: &Interrupt,
 ) -> Result<(Ended, Workbench), Failure> {
     let workbench = context.workbench()?.open(file)?;
-    let mut order = Order { threads, ..Order::new(file) };
-    order.seed = workbench.gallery.find(file)?.seed().unwrap_or(order.seed);
-    let resolved = workbench.resolve(order)?;
+    let mut run_request = RunRequest { threads, ..RunRequest::new(file) };
+    run_request.seed = workbench.gallery.find(file)?.seed().unwrap_or(run_request.seed);
+    let resolved = workbench.resolve(run_request)?;
     Ok((run::execute(resolved, &workbench, interrupt)?, workbench))
 }

@@ -11,7 +11,7 @@ use rumormill_core::facts::Refusal;
 use rumormill_core::plan::Fault;
 use rumormill_experiment::{Experiment, Problem, Values};
 use rumormill_run::cluster::{Cluster, Engine, Work};
-use rumormill_run::{Mode, Order, Resolved, StartError, Sweep, Workbench};
+use rumormill_run::{Mode, RunRequest, Resolved, StartError, Sweep, Workbench};
 use rumormill_sim::search::Activity;
 use rumormill_trace::RunFile;
 
@@ -107,33 +107,33 @@ enum ModeArg {
 impl Run for RunArgs {
     fn run(self, context: &Context) -> CommandResult {
         let workbench = context.workbench()?.open(self.choice.experiment())?;
-        let mut order = chosen(&self.choice)?;
-        (order.speed, order.peers_per_process) = (self.speed.parse()?, self.peers_per_process);
-        let experiment = workbench.gallery.find(&order.experiment).ok();
-        order.seed = self.seed.or_else(|| experiment.as_ref()?.seed()).unwrap_or(order.seed);
+        let mut run_request = chosen(&self.choice)?;
+        (run_request.speed, run_request.peers_per_process) = (self.speed.parse()?, self.peers_per_process);
+        let experiment = workbench.gallery.find(&run_request.experiment).ok();
+        run_request.seed = self.seed.or_else(|| experiment.as_ref()?.seed()).unwrap_or(run_request.seed);
         let only_mode = experiment.as_ref().and_then(only_mode);
         let mode = self.mode.map(|mode| if mode == ModeArg::Sim { Mode::Sim } else { Mode::Processes });
-        order.mode = mode.or(only_mode).unwrap_or(order.mode);
+        run_request.mode = mode.or(only_mode).unwrap_or(run_request.mode);
         let workbench = match cluster_of_peers(&self)? {
             Some(cluster) => workbench.on_cluster(cluster),
             None => workbench,
         };
         if let Some(requested) = &self.sweep {
-            return sweep(&self, requested, order, &workbench);
+            return sweep(&self, requested, run_request, &workbench);
         }
         if self.watch
             && let Some(experiment) = experiment
         {
-            pace_for_watching(&mut order, &experiment);
+            pace_for_watching(&mut run_request, &experiment);
         }
-        let mut resolved = workbench.resolve(order)?;
-        print_notes(&resolved.experiment, &resolved.order.values);
-        resolved.order.record = recording_folder(&self, &resolved, &context.folders);
+        let mut resolved = workbench.resolve(run_request)?;
+        print_notes(&resolved.experiment, &resolved.run_request.values);
+        resolved.run_request.record = recording_folder(&self, &resolved, &context.folders);
         // A single thread writes the recording, so a recorded run gains nothing from more threads.
-        let threads = if resolved.order.record.is_some() { 1 } else { threads_for(resolved.setup.peers) };
-        resolved.order.threads = self.choice.threads.unwrap_or(threads);
+        let threads = if resolved.run_request.record.is_some() { 1 } else { threads_for(resolved.setup.peers) };
+        resolved.run_request.threads = self.choice.threads.unwrap_or(threads);
         if self.watch {
-            return serve::watch(resolved.order, workbench, &context.folders);
+            return serve::watch(resolved.run_request, workbench, &context.folders);
         }
         run_and_report(resolved, &workbench, self.json, self.steps)
     }
@@ -149,18 +149,18 @@ fn only_mode(experiment: &Experiment) -> Option<Mode> {
 
 /// Applies the experiment's `watch` values, since real processes cannot be slowed down and may end before a page opens.
 /// The values are tuned to each other and to the time limit, so none is applied if the user has set one of these.
-pub(crate) fn pace_for_watching(order: &mut Order, experiment: &Experiment) {
+pub(crate) fn pace_for_watching(run_request: &mut RunRequest, experiment: &Experiment) {
     let paced = experiment.watch_values();
-    if order.mode == Mode::Sim || paced.is_empty() {
+    if run_request.mode == Mode::Sim || paced.is_empty() {
         return;
     }
     let options: Vec<String> =
         paced.iter().map(|(name, value)| format!("--{} {value}", name.replace('_', "-"))).collect();
     let options = options.join(" ");
-    let chosen = &order.values;
-    if order.time_limit.is_none() && !paced.keys().any(|name| chosen.contains_key(name)) {
+    let chosen = &run_request.values;
+    if run_request.time_limit.is_none() && !paced.keys().any(|name| chosen.contains_key(name)) {
         output::note(&format!("so that there is time to watch, this run has {options}"));
-        order.values.extend(paced);
+        run_request.values.extend(paced);
     } else if !paced.keys().all(|name| chosen.contains_key(name)) {
         output::note(&format!("if the run ends too soon to watch, try {options}"));
     }
@@ -296,9 +296,9 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
 
 /// Describes the settings in which the command line departs from the experiment's file.
 fn overrides(resolved: &Resolved) -> Vec<String> {
-    let Resolved { order, experiment, .. } = resolved;
+    let Resolved { run_request, experiment, .. } = resolved;
     let mut changes = Vec::new();
-    for (name, value) in &order.values {
+    for (name, value) in &run_request.values {
         let value = output::unquoted(value);
         match experiment.parameter(name).map(|parameter| output::unquoted(&parameter.default)) {
             Some(saved) if saved == value => {}
@@ -307,17 +307,17 @@ fn overrides(resolved: &Resolved) -> Vec<String> {
         }
     }
     if let Some(saved) = experiment.seed()
-        && saved != order.seed
+        && saved != run_request.seed
     {
-        changes.push(format!("set the seed to {} instead of {saved}", order.seed));
+        changes.push(format!("set the seed to {} instead of {saved}", run_request.seed));
     }
-    if let Some(limit) = order.time_limit {
+    if let Some(limit) = run_request.time_limit {
         changes.push(format!("set the time limit to {}", humantime::format_duration(limit)));
     }
-    if order.mode != Mode::Sim {
+    if run_request.mode != Mode::Sim {
         changes.push("chosen real processes".into());
     }
-    if order.check.is_some() {
+    if run_request.check.is_some() {
         changes.push("chosen the checks".into());
     }
     changes.iter().map(|change| format!("the command line has {change}")).collect()
@@ -349,14 +349,14 @@ fn cluster_of_peers(args: &RunArgs) -> Result<Option<Cluster>, Problem> {
 }
 
 /// Runs several seeds for each value of one parameter.
-fn sweep(args: &RunArgs, requested: &str, order: Order, workbench: &Workbench) -> CommandResult {
+fn sweep(args: &RunArgs, requested: &str, run_request: RunRequest, workbench: &Workbench) -> CommandResult {
     let (parameter, points) = sweep::points(requested)?;
-    let (first, last) = args.seeds.unwrap_or((order.seed, order.seed));
-    if let Ok(experiment) = workbench.gallery.find(&order.experiment) {
-        print_notes(&experiment, &order.values);
+    let (first, last) = args.seeds.unwrap_or((run_request.seed, run_request.seed));
+    if let Ok(experiment) = workbench.gallery.find(&run_request.experiment) {
+        print_notes(&experiment, &run_request.values);
     }
     if args.cluster.on.is_some() || args.cluster.shard.is_some() {
-        let job = workbench.job(&order, first..=last, Work::Sweep { parameter, points });
+        let job = workbench.job(&run_request, first..=last, Work::Sweep { parameter, points });
         let report = ReportArgs {
             failures: PathBuf::new(),
             csv: args.csv.clone(),
@@ -365,7 +365,7 @@ fn sweep(args: &RunArgs, requested: &str, order: Order, workbench: &Workbench) -
         };
         return cluster::run(job?, &args.cluster, args.choice.threads, &report, workbench);
     }
-    let sweep = Sweep { order, parameter, points, seeds: first..=last };
+    let sweep = Sweep { run_request, parameter, points, seeds: first..=last };
     let total = sweep.points.len() as u64 * (last - first).saturating_add(1);
     let threads = threads(args.choice.threads);
     let interrupt = Interrupt::listen();
@@ -381,7 +381,7 @@ fn sweep(args: &RunArgs, requested: &str, order: Order, workbench: &Workbench) -
 }
 
 /// Builds a run request from the options that `run` and `explore` share.
-pub(crate) fn chosen(choice: &Choice) -> Result<Order, Failure> {
+pub(crate) fn chosen(choice: &Choice) -> Result<RunRequest, Failure> {
     let mut values = Values::new();
     for (name, value) in [("peers", &choice.peers), ("messages", &choice.messages)] {
         if let Some(value) = value {
@@ -392,7 +392,7 @@ pub(crate) fn chosen(choice: &Choice) -> Result<Order, Failure> {
     let time_limit = choice.time_limit.as_deref().map(parse_time_limit).transpose()?;
     let threads = choice.threads.unwrap_or(1);
     let check = checked_properties(choice);
-    Ok(Order { values, time_limit, threads, check, ..Order::new(choice.experiment()) })
+    Ok(RunRequest { values, time_limit, threads, check, ..RunRequest::new(choice.experiment()) })
 }
 
 fn parse_time_limit(text: &str) -> Result<Duration, Problem> {

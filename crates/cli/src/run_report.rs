@@ -8,7 +8,7 @@ use rumormill_core::Outcome;
 use rumormill_core::escape::terminal;
 use rumormill_core::explanation::{Explanation, Names};
 use rumormill_core::plan::{Fault, Timed};
-use rumormill_core::property::{Gap, label, labels};
+use rumormill_core::property::{Gap, listed};
 use rumormill_core::trace::Kind;
 use rumormill_sim::search::{Activity, Assessment, Inconclusive, Operations};
 use rumormill_trace::{Messages, RunFile, Summary, Target, Violation};
@@ -207,7 +207,7 @@ fn describe_violation(violation: &Violation, names: &Names) -> String {
         (Some(_), peer) => format!(" (at {})", names.of(*peer)),
         (None, _) => " (at the end of the run)".into(),
     });
-    let head = format!("{} at {}", console::style(label(property)).red().bold(), output::seconds(*at_s));
+    let head = format!("{} at {}", console::style(property).red().bold(), output::seconds(*at_s));
     let text = terminal(&names.in_violation(text.trim())).to_string();
     if text.is_empty() {
         format!("{head}: does not hold{place}")
@@ -252,7 +252,7 @@ fn properties(file: &RunFile, assessment: Option<&Assessment>) -> String {
         match summary {
             None => "none violated".into(),
             Some(summary) if summary.vacuous.is_empty() => "all hold".into(),
-            Some(summary) => format!("{} hold; no evidence for {}", summary.properties.len(), labels(&summary.vacuous)),
+            Some(summary) => format!("{} hold; no evidence for {}", summary.properties.len(), listed(&summary.vacuous)),
         }
     };
     format!("{} checked, {verdict}", output::count(checked as u64))

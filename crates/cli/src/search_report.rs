@@ -13,7 +13,7 @@ mod progress;
 mod row_command;
 mod table;
 
-use rumormill_core::property::labels;
+use rumormill_core::property::listed;
 use rumormill_run::{Failure, Found, Mutant, Row, Step, TRIES_MAX, Table, Workbench};
 pub(crate) use rumormill_sim::search::shell_word;
 
@@ -342,7 +342,7 @@ fn completed_seeds(found: &Found) -> String {
 fn counters(found: &Found) -> String {
     let mut lines = vec![format!("{} completed", completed_seeds(found))];
     if !found.checked.is_empty() {
-        lines.push(format!("checked: {}", labels(&found.checked)));
+        lines.push(format!("checked: {}", listed(&found.checked)));
     }
     lines.push(found.summary.exercised());
     let missed = found.faults_planned.saturating_sub(found.faults_applied);

@@ -13,7 +13,7 @@ use rumormill_lab_server::networks::{JoinRequest, Network, Networks};
 use rumormill_lab_server::server::{
     LabOptions, LabStartError, NamedService, ServiceAddress, ServiceKind, ServiceOptions, Serving, serve,
 };
-use rumormill_run::{Mode, Order, Workbench};
+use rumormill_run::{Mode, RunRequest, Workbench};
 
 use super::run::pace_for_watching;
 use super::{CommandResult, Context, Exit, Failure, Folders, Run, output};
@@ -61,14 +61,14 @@ impl Run for LabArgs {
         let first = named.first().copied();
         let services = ServiceOptions { named, ..ServiceOptions::default() };
         let mut workbench = with_compose_file(context.workbench()?);
-        let mut order = None;
+        let mut run_request = None;
         if let Some(file) = &self.file {
             workbench = workbench.open(file)?;
             let experiment = workbench.gallery.find(file)?;
             let seed = experiment.seed().unwrap_or(1);
             let mode = if experiment.modes.contains(&Mode::Sim) { Mode::Sim } else { Mode::Processes };
             let record = Some(context.folders.runs.clone());
-            pace_for_watching(order.insert(Order { seed, mode, record, ..Order::new(file) }), &experiment);
+            pace_for_watching(run_request.insert(RunRequest { seed, mode, record, ..RunRequest::new(file) }), &experiment);
         }
         let options = LabOptions {
             listen: self.listen,
@@ -79,8 +79,8 @@ impl Run for LabArgs {
             networks: networks(),
         };
         until_stopped(options, async |serving| {
-            let address = match order {
-                Some(order) => start(serving, order).await?,
+            let address = match run_request {
+                Some(run_request) => start(serving, run_request).await?,
                 None => serving.address(),
             };
             if let Some(path) = &self.token_file {
@@ -156,10 +156,10 @@ impl Networks for NoNetworks {
 }
 
 /// Serves a lab on a free port, starts the run there, and opens it in the browser.
-pub(crate) fn watch(order: Order, workbench: Workbench, folders: &Folders) -> CommandResult {
-    let runs_dir = order.record.clone().unwrap_or_else(|| folders.runs.clone());
+pub(crate) fn watch(run_request: RunRequest, workbench: Workbench, folders: &Folders) -> CommandResult {
+    let runs_dir = run_request.record.clone().unwrap_or_else(|| folders.runs.clone());
     until_stopped(for_one_run(runs_dir, workbench), async |serving| {
-        let address = start(serving, order).await?;
+        let address = start(serving, run_request).await?;
         output::line(&format!("the run is at {}", output::strong(&address)));
         output::line(&output::quiet("Ctrl-C stops it"));
         open(&address);
@@ -168,11 +168,11 @@ pub(crate) fn watch(order: Order, workbench: Workbench, folders: &Folders) -> Co
 }
 
 /// Starts a run and returns its URL. For a saved failure, the URL opens the Failure view.
-async fn start(serving: &Serving, order: Order) -> Result<String, Failure> {
-    let view = if order.experiment.ends_with(".json") { "/failure" } else { "" };
-    match serving.start(order).await {
+async fn start(serving: &Serving, run_request: RunRequest) -> Result<String, Failure> {
+    let view = if run_request.experiment.ends_with(".json") { "/failure" } else { "" };
+    match serving.start(run_request).await {
         Ok(run) => Ok(serving.address_of(&run) + view),
-        Err(LabStartError::Order(problems)) => Err(problems.into()),
+        Err(LabStartError::RunRequest(problems)) => Err(problems.into()),
         Err(other) => Err(Failure::run(other)),
     }
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::anyhow;
-use rumormill_run::{Order, Verified};
+use rumormill_run::{RunRequest, Verified};
 use rumormill_sim::verification::{CONFIDENCE, Goal, Status};
 use serde_json::json;
 
@@ -105,7 +105,7 @@ impl VerifyArgs {
         interrupt: &Interrupt,
     ) -> Result<Verified, Failure> {
         let workbench = context.workbench()?.open(file)?;
-        let order = Order { experiment: file.into(), threads: threads(self.choice.threads), ..chosen(&self.choice)? };
+        let run_request = RunRequest { experiment: file.into(), threads: threads(self.choice.threads), ..chosen(&self.choice)? };
         let bar = Bar::new();
         let began = Instant::now();
         let is_over = |passes: u32, needed: u32| {
@@ -113,7 +113,7 @@ impl VerifyArgs {
             interrupt.is_asked() || began.elapsed() >= budget
         };
         let goal = Goal { confidence: self.confidence, is_over: &is_over };
-        let verified = workbench.verify(order, &goal, self.failures.as_deref());
+        let verified = workbench.verify(run_request, &goal, self.failures.as_deref());
         bar.clear();
         Ok(verified?)
     }

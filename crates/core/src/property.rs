@@ -18,32 +18,40 @@ use crate::{Instant, Protocol, Seat};
 pub use crate::evidence::{Evidence, Gap};
 pub use crate::facts::{REFUSED, UNDECIDED};
 
-/// Maps the legacy names of built-in properties to the standard terms shown to users.
-const LABELS: [(&str, &str); 4] = [
+/// The built-in properties that stored files of release 0.1.3 and earlier name differently, as (stored, current).
+const RENAMED: [(&str, &str); 4] = [
     ("committed_for_good", "one_entry_per_index"),
     ("down_is_silent", "inactive_while_down"),
     ("everyone_has_all", "eventual_delivery"),
     ("journals_differ", "state_machine_safety"),
 ];
 
-/// Returns the display name of a property, which differs from `name` only for a few built-in properties.
-/// [`Property::name`], [`Violation::property`], JSON and stored files always use `name`.
+/// Returns today's name of a property that a stored file names.
 #[must_use]
-pub fn label(name: &str) -> &str {
-    LABELS.iter().find(|entry| entry.0 == name).map_or(name, |entry| entry.1)
+pub fn current_name(stored: &str) -> &str {
+    RENAMED.iter().find(|entry| entry.0 == stored).map_or(stored, |entry| entry.1)
 }
 
-/// Returns the [`label`] of each of these properties, separated by commas.
-#[must_use]
-pub fn labels<S: AsRef<str>>(names: &[S]) -> String {
-    names.iter().map(|name| label(name.as_ref())).collect::<Vec<_>>().join(", ")
+/// Gives properties their [current names](current_name), if the version that has stored them had others.
+pub fn rename_stored<'a>(version: Option<&str>, names: impl IntoIterator<Item = &'a mut String>) {
+    if version.is_none_or(|version| version.starts_with("0.1.")) {
+        for name in names {
+            *name = current_name(name).into();
+        }
+    }
 }
 
-/// Finds `wanted` in `known` by exact name, falling back to its [`label`].
+/// Returns these names of properties, separated by commas.
+#[must_use]
+pub fn listed<S: AsRef<str>>(names: &[S]) -> String {
+    names.iter().map(AsRef::as_ref).collect::<Vec<_>>().join(", ")
+}
+
+/// Finds `wanted` in `known`. A saved experiment can have a property's former name.
 #[must_use]
 pub fn select<'a>(wanted: &str, known: &[&'a str]) -> Option<&'a str> {
     let names = || known.iter().copied();
-    names().find(|&name| name == wanted).or_else(|| names().find(|&name| label(name) == wanted))
+    names().find(|&name| name == wanted).or_else(|| names().find(|&name| name == current_name(wanted)))
 }
 
 /// A condition that must hold in every run.
@@ -548,13 +556,18 @@ mod tests {
     }
 
     #[test]
-    fn an_exact_property_name_takes_precedence_over_a_label() {
-        let known = ["journals_differ", "down_is_silent", "inactive_while_down"];
-        assert_eq!(labels(&["journals_differ", "agreement"]), "state_machine_safety, agreement");
-        assert_eq!(select("state_machine_safety", &known), Some("journals_differ"));
-        assert_eq!(select("journals_differ", &known), Some("journals_differ"));
-        assert_eq!(select("inactive_while_down", &known), Some("inactive_while_down"));
+    fn only_stored_names_of_built_in_properties_are_translated() {
+        let known = ["state_machine_safety", "down_is_silent", "inactive_while_down"];
+        assert_eq!(select("journals_differ", &known), Some("state_machine_safety"));
+        assert_eq!(select("down_is_silent", &known), Some("down_is_silent"));
         assert_eq!(select("eventual_delivery", &known), None);
+        for (version, expected) in
+            [(None, "state_machine_safety"), (Some("0.1.3"), "state_machine_safety"), (Some("0.2.0"), "journals_differ")]
+        {
+            let mut names = ["journals_differ", "agreement"].map(String::from);
+            rename_stored(version, &mut names);
+            assert_eq!(names, [expected, "agreement"]);
+        }
     }
 
     #[test]

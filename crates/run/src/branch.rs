@@ -10,8 +10,8 @@ use rumormill_sim::SettingsError;
 use rumormill_trace::{Parent, RunFile};
 use serde_json::Value as Json;
 
-use super::order::parameter_problem;
-use super::{Mode, Order, Resolved, Speed, Workbench, limits};
+use super::run_request::parameter_problem;
+use super::{Mode, RunRequest, Resolved, Speed, Workbench, limits};
 use rumormill_experiment::{Experiment, Kind, Parameter, Problem, Problems, Setup, Stop, Values};
 
 /// The point at which a run branches from its parent.
@@ -62,7 +62,7 @@ impl Workbench {
         for fault in &change.faults {
             setup.plan.faults.push(Timed { at, fault: fault.clone() });
         }
-        let order = Order {
+        let run_request = RunRequest {
             values: values_of(parent),
             mode: Mode::Sim,
             seed: parent.seed,
@@ -74,9 +74,9 @@ impl Workbench {
                 at,
                 by_hand: parent.by_hand + (setup.plan.faults.len() - planned) as u32,
             }),
-            ..Order::new(parent.experiment.clone())
+            ..RunRequest::new(parent.experiment.clone())
         };
-        let resolved = Resolved { order, experiment, setup };
+        let resolved = Resolved { run_request, experiment, setup };
         limits::check(&resolved, protocol.state_bytes(), 1)?;
         protocol.check(&resolved.setup.parameters).map_err(|error| parameter_problem(&error))?;
         protocol.check_settings(&resolved.settings()).map_err(|error| fault_problem(&error, planned))?;

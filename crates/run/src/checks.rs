@@ -1,7 +1,7 @@
 //! Selects the properties that a run checks, and converts violations to their recorded form.
 
 use crate::PropertyLine;
-use rumormill_core::property::{self, label, labels, select};
+use rumormill_core::property::{self, listed, select};
 use rumormill_trace::Violation;
 
 use rumormill_experiment::{ALL_PROPERTIES as ALL, Problem, did_you_mean};
@@ -13,7 +13,6 @@ pub(crate) const EXCEPT: char = '-';
 pub(crate) const RECOVERS: &str = "recovers";
 
 /// Returns the names of the `wanted` properties without duplicates, in the protocol's order.
-/// A property can be given by its name or its label.
 ///
 /// # Errors
 /// When a name is not among the `known` properties. The error suggests the closest name.
@@ -41,9 +40,9 @@ pub fn resolve(wanted: &[String], known: &[PropertyLine]) -> Result<Vec<String>,
 }
 
 fn unknown_property(name: &str, known: &[&str]) -> Problem {
-    let advice = match did_you_mean(name, known.iter().flat_map(|&known| [known, label(known)])) {
-        Some(suggestion) => format!("did you mean {}?", label(suggestion)),
-        None => format!("available: {}", labels(known)),
+    let advice = match did_you_mean(name, known.iter().copied()) {
+        Some(suggestion) => format!("did you mean {}?", suggestion),
+        None => format!("available: {}", listed(known)),
     };
     Problem::field("check", format!("unknown property \"{name}\"")).next(advice)
 }
@@ -64,11 +63,11 @@ mod tests {
         let resolve = |wanted: &[&str]| resolve(&wanted.iter().map(ToString::to_string).collect::<Vec<_>>(), &known);
         let all = resolve(&[ALL]).unwrap();
         assert!(all.len() > 4 && all.contains(&"delivered_was_sent".to_string()), "{all:?}");
-        assert_eq!(resolve(&["everyone_has_all", "eventual_delivery"]).unwrap(), ["everyone_has_all"]);
-        assert_eq!(resolve(&["inactive_while_down"]).unwrap(), ["down_is_silent"]);
+        assert_eq!(resolve(&["everyone_has_all", "eventual_delivery"]).unwrap(), ["eventual_delivery"]);
+        assert_eq!(resolve(&["inactive_while_down"]).unwrap(), ["inactive_while_down"]);
         assert!(resolve(&[]).unwrap().is_empty());
-        let text = resolve(&["everyone_has_al"]).unwrap_err().to_string();
-        assert_eq!(text, "check: unknown property \"everyone_has_al\" (did you mean eventual_delivery?)");
+        let text = resolve(&["eventual_deliver"]).unwrap_err().to_string();
+        assert_eq!(text, "check: unknown property \"eventual_deliver\" (did you mean eventual_delivery?)");
         assert!(resolve(&["zzz"]).unwrap_err().to_string().contains("(available: "));
     }
 }

@@ -8,7 +8,7 @@ use rumormill_sim::search::{Exhaustive, Progress, Verdict};
 
 use super::explore::Prepared;
 use super::variants::Variants;
-use super::{Mode, Order, Resolved, SearchRequest, Workbench};
+use super::{Mode, RunRequest, Resolved, SearchRequest, Workbench};
 
 /// The result of [`Workbench::exhaust`].
 #[derive(Clone, Debug)]
@@ -35,9 +35,9 @@ impl Workbench {
         progress: impl Fn(Progress<'_>) + Sync,
         cancel: &AtomicBool,
     ) -> Result<Exhausted, Problems> {
-        let order = Order { mode: Mode::Sim, threads: 1, ..request.order.clone() };
-        let resolved = Resolved::of(self.gallery.find(&order.experiment)?, order.clone(), &self.registry)?;
-        let request = SearchRequest { order, is_guided: false, ..request.clone() };
+        let run_request = RunRequest { mode: Mode::Sim, threads: 1, ..request.run_request.clone() };
+        let resolved = Resolved::of(self.gallery.find(&run_request.experiment)?, run_request.clone(), &self.registry)?;
+        let request = SearchRequest { run_request, is_guided: false, ..request.clone() };
         let prepared = Prepared::new(self, &request, Variants::new(vec![resolved]))?;
         let check = Exhaustive::of(prepared.search()?.watch(progress, cancel));
         let verdict = configure(check).run().map_err(Problem::new)?;

@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use rumormill_experiment::{Problem, Problems};
 use rumormill_sim::search::check_corpus;
 
-use super::{Order, Workbench};
+use super::{RunRequest, Workbench};
 
 pub use super::variants::{Size, TRIES_MAX};
 pub use failure::{Failure, screen, suspect};
@@ -30,7 +30,7 @@ pub use progress::Step;
 #[derive(Clone, Debug)]
 pub struct SearchRequest {
     /// The run to repeat with each seed.
-    pub order: Order,
+    pub run_request: RunRequest,
     /// The seeds to try.
     pub seeds: RangeInclusive<u64>,
     /// If set, the search ends early, once it has tried this many seeds and done about 30 CPU seconds of counted work.
@@ -54,9 +54,9 @@ impl SearchRequest {
     /// Returns a request for a guided search of these seeds on one thread, which ends at the first failure and saves
     /// that in the folder `failures`.
     #[must_use]
-    pub fn new(order: Order, seeds: RangeInclusive<u64>) -> Self {
+    pub fn new(run_request: RunRequest, seeds: RangeInclusive<u64>) -> Self {
         Self {
-            order,
+            run_request,
             seeds,
             seeds_min: None,
             time_budget: None,

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use rumormill_experiment::{ComposeOptions, Experiment, Gallery, Program, Values};
 use serde::{Deserialize, Serialize};
 
-use crate::{Order, Resolved};
+use crate::{RunRequest, Resolved};
 
 /// The start of the comment's line. The record follows as JSON.
 const FOUND_BY: &str = "Found by ";
@@ -41,13 +41,13 @@ pub(crate) struct FoundBy {
 }
 
 impl FoundBy {
-    pub(crate) fn new(order: &Order, gallery: &Gallery) -> Self {
+    pub(crate) fn new(run_request: &RunRequest, gallery: &Gallery) -> Self {
         Self {
-            experiment: order.experiment.clone(),
+            experiment: run_request.experiment.clone(),
             compose: gallery.compose_options().clone(),
-            values: order.values.clone(),
-            check: order.check.clone(),
-            time_limit: order.time_limit,
+            values: run_request.values.clone(),
+            check: run_request.check.clone(),
+            time_limit: run_request.time_limit,
             ..Self::default()
         }
     }
@@ -55,7 +55,7 @@ impl FoundBy {
     /// Returns the line for a run that is saved in `folder`.
     pub(crate) fn line(&self, run: &Resolved, program: Option<&Program>, folder: &Path) -> String {
         let experiment = &run.experiment;
-        let mut line = Self { run: run.order.values.clone(), ..self.clone() };
+        let mut line = Self { run: run.run_request.values.clone(), ..self.clone() };
         line.experiment = experiment.name_from(folder, &self.experiment);
         line.variables =
             experiment.variables.iter().filter(|(_, is_set)| **is_set).map(|(name, _)| name.clone()).collect();

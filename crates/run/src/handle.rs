@@ -136,10 +136,10 @@ impl RunController {
     pub(super) fn new(control: &Arc<Control>, resolved: &Resolved) -> Self {
         let mut settings = resolved.settings();
         settings.plan.faults.clear();
-        if resolved.order.mode == Mode::Sim {
-            control.lock().speed = Some(resolved.order.speed);
+        if resolved.run_request.mode == Mode::Sim {
+            control.lock().speed = Some(resolved.run_request.speed);
         }
-        Self { control: Arc::clone(control), settings: Arc::new(settings), mode: resolved.order.mode }
+        Self { control: Arc::clone(control), settings: Arc::new(settings), mode: resolved.run_request.mode }
     }
 
     /// Asks the run to stop.

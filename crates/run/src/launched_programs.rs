@@ -66,7 +66,7 @@ impl Running {
     /// Starts the peers that do not join later, and follows them to the end of the run.
     fn launch(&mut self, Program { command, folder, arguments, .. }: Program) -> Result<Outcome, LaunchError> {
         let setup = self.resolved.setup.clone();
-        let seed = self.resolved.order.seed;
+        let seed = self.resolved.run_request.seed;
         let each = setup.parameters.count("messages").unwrap_or(0);
         let messages =
             setup.parameters.per_peer("messages").unwrap_or_else(|_| vec![each; setup.peers as usize].into());
@@ -103,7 +103,7 @@ impl Running {
 
     /// Applies the planned and the requested faults, and publishes the progress, until the run has an outcome.
     fn follow_launched(&mut self, launcher: &mut Launcher<'_>, setup: &Setup) -> Result<Outcome, LaunchError> {
-        let seed = self.resolved.order.seed;
+        let seed = self.resolved.run_request.seed;
         let mut planned: VecDeque<&Timed> = setup.plan.schedule().into();
         let mut published = Instant::ZERO;
         loop {
@@ -153,7 +153,7 @@ impl Running {
             let timed = Timed { at: launcher.now().since(Instant::ZERO), fault };
             let result = if Launcher::supports(&timed.fault) {
                 self.note_fault(&timed);
-                launcher.apply(&timed.fault, self.resolved.order.seed).map_err(LaunchError::Launcher)?;
+                launcher.apply(&timed.fault, self.resolved.run_request.seed).map_err(LaunchError::Launcher)?;
                 Ok(timed)
             } else {
                 Err(InjectError::Wrong { field: "fault".into(), why: SUPPORTED.into() })

@@ -1,6 +1,6 @@
 //! Runs an experiment in any mode, simulated or as real processes, and checks its properties.
 //!
-//! Start with [`Workbench`], which holds the experiments and a [`Registry`] of protocols. An [`Order`] is a run
+//! Start with [`Workbench`], which holds the experiments and a [`Registry`] of protocols. An [`RunRequest`] is a run
 //! request: [`Workbench::resolve`] validates it and fills in the defaults, and [`Workbench::start`] runs it on its own
 //! thread and returns a [`RunHandle`]. An [`Observer`] receives its events and progress.
 //!
@@ -26,7 +26,7 @@ mod memory;
 mod mistakes;
 mod mutate;
 mod observer;
-mod order;
+mod run_request;
 mod processes;
 mod recheck;
 mod registry;
@@ -65,7 +65,7 @@ pub use limits::{PROCESSES_MAX, REAL_PEERS_MAX};
 pub use memory::{available_memory_bytes, peak_memory_bytes};
 pub use mutate::{Mutant, MutantFate};
 pub use observer::{Observer, Progress};
-pub use order::{Order, Resolved, Speed};
+pub use run_request::{RunRequest, Resolved, Speed};
 pub use recheck::Rechecked;
 pub use registry::{Checked, PeerProcessError, PropertyLine, Protocols, Registry, Runnable, SimulateError, Simulated};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -118,8 +118,8 @@ impl Workbench {
     ///
     /// # Errors
     /// All problems with the request, each with its field.
-    pub fn resolve(&self, order: Order) -> Result<Resolved, Problems> {
-        Resolved::new(order, &self.gallery, &self.registry)
+    pub fn resolve(&self, run_request: RunRequest) -> Result<Resolved, Problems> {
+        Resolved::new(run_request, &self.gallery, &self.registry)
     }
 
     /// Starts a run on its own thread. Later errors are reported in the run file.
@@ -151,7 +151,7 @@ impl Workbench {
     ) -> Result<(RunFile, Option<Assessment>), StartError> {
         let protocol = self.protocol_of(&resolved.experiment)?;
         let mut unapplied = Vec::new();
-        if resolved.order.mode != Mode::Sim {
+        if resolved.run_request.mode != Mode::Sim {
             unapplied = self.make_plan_concrete(&mut resolved);
         }
         loop {

@@ -22,7 +22,7 @@ const NEIGHBOR_BYTES: u64 = 40;
 
 /// Rejects a run that exceeds the limits of its hosts.
 pub(super) fn check(resolved: &Resolved, state_bytes: usize, hosts: u32) -> Result<(), Problems> {
-    match resolved.order.mode {
+    match resolved.run_request.mode {
         Mode::Sim => check_memory(resolved, state_bytes)?,
         _ => check_processes(resolved, hosts)?,
     }
@@ -65,8 +65,8 @@ fn simulator_only_faults(experiment: &Experiment, values: &Values) -> Option<usi
 }
 
 /// Returns options, such as `--nemesis 0s`, that turn off all the faults that only the simulator has.
-fn options_for_processes(Resolved { order, experiment, .. }: &Resolved) -> Option<String> {
-    let mut values = order.values.clone();
+fn options_for_processes(Resolved { run_request, experiment, .. }: &Resolved) -> Option<String> {
+    let mut values = run_request.values.clone();
     let mut remaining = simulator_only_faults(experiment, &values)?;
     let mut options = Vec::new();
     for parameter in &experiment.parameters {
@@ -96,7 +96,7 @@ fn options_for_processes(Resolved { order, experiment, .. }: &Resolved) -> Optio
 /// Returns how many peers share a process: the requested number, or else the default.
 pub(super) fn peers_per_process(resolved: &Resolved, hosts: u32) -> u32 {
     let peers = resolved.setup.peers.div_ceil(hosts.max(1));
-    match resolved.order.peers_per_process {
+    match resolved.run_request.peers_per_process {
         0 if peers <= OWN_PROCESS_UP_TO => 1,
         0 => peers.div_ceil(SHARED_PROCESSES),
         requested => requested.min(peers),
@@ -108,7 +108,7 @@ fn check_memory(resolved: &Resolved, state_bytes: usize) -> Result<(), Problem> 
     let peers = resolved.setup.peers;
     let mut neighbors = Vec::new();
     if resolved.setup.topology != rumormill_core::Topology::Full {
-        resolved.setup.topology.neighbors(resolved.order.seed, peers, 1, &mut neighbors);
+        resolved.setup.topology.neighbors(resolved.run_request.seed, peers, 1, &mut neighbors);
     }
     let each = state_bytes as u64 + PEER_BYTES + neighbors.len() as u64 * NEIGHBOR_BYTES;
     let needed = u64::from(peers) * each;

@@ -8,7 +8,7 @@ use rumormill_sim::Settings;
 use rumormill_sim::search::{self, Finding, Findings, Progress};
 use serde::Serialize;
 
-use crate::{Found, Order, SearchRequest, Workbench};
+use crate::{Found, RunRequest, SearchRequest, Workbench};
 
 /// The number of seeds with which the original servers run the plan that has broken a mutant. A mutant has another
 /// timing, and so may have met a bug of the original by luck. Each seed gives that plan yet another timing.
@@ -70,8 +70,8 @@ impl Workbench {
     ///
     /// # Errors
     /// When it has no servers.
-    pub fn check_mutable(&self, order: &Order) -> Result<(), Problems> {
-        let experiment = self.gallery.find(&order.experiment)?;
+    pub fn check_mutable(&self, run_request: &RunRequest) -> Result<(), Problems> {
+        let experiment = self.gallery.find(&run_request.experiment)?;
         if experiment.program().is_some_and(|program| program.kind == ProgramKind::Servers) {
             return Ok(());
         }

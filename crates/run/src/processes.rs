@@ -92,14 +92,14 @@ impl Running {
         &self,
         launchers: &mut Option<Launchers>,
     ) -> Result<Supervisor, Box<dyn std::error::Error>> {
-        let Resolved { setup, order, experiment } = &self.resolved;
+        let Resolved { setup, run_request, experiment } = &self.resolved;
         let mut parameters = setup.parameters.clone();
         if let Some(program) = self.protocol.program().and_then(|program| serde_json::to_string(program).ok()) {
             parameters.0.insert(PROGRAM_PARAMETER.into(), Value::Text(program));
         }
         let mut config = LaunchConfig::new(self.peer.binary.clone(), &experiment.protocol, parameters, setup.peers);
         config.args.clone_from(&self.peer.args);
-        config.seed = order.seed;
+        config.seed = run_request.seed;
         let hosts = self.cluster.as_ref().map_or(1, |cluster| cluster.host_count());
         config.peers_per_process = limits::peers_per_process(&self.resolved, hosts);
         config.topology = setup.topology;

@@ -2,7 +2,7 @@
 
 use crate::PropertyLine;
 use rumormill_core::Outcome;
-use rumormill_core::property::{label, labels};
+use rumormill_core::property::{listed};
 use rumormill_trace::{Run, State, Violation};
 use serde::Serialize;
 
@@ -60,7 +60,7 @@ impl Workbench {
             }
         }
         if checked.is_empty() {
-            let message = format!("no trace property among {}", labels(&chosen));
+            let message = format!("no trace property among {}", listed(&chosen));
             return Err(Problem::field("property", message).next("run the experiment again to check it").into());
         }
         require_complete(run)?;
@@ -76,7 +76,7 @@ impl Workbench {
             checker.end();
         }
         let violations = checker.violations().iter().map(recorded).collect();
-        let undecided = checker.undecided().first().map(|(name, why)| format!("{} is undecided: {why}", label(name)));
+        let undecided = checker.undecided().first().map(|(name, why)| format!("{} is undecided: {why}", name));
         Ok(Rechecked {
             run: file.name.clone(),
             outcome: file.outcome,

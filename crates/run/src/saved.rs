@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use rumormill_core::property::label;
 use rumormill_experiment::{Experiment, Problem, Problems, Program, Setup, Stop, Written};
 use rumormill_sim::search::{Case, shell_word};
 use rumormill_sim::{Report, StopRule};
@@ -10,7 +9,7 @@ use rumormill_trace::RunFile;
 
 use super::found_by::FoundBy;
 use super::registry::own_projects;
-use super::{Order, Resolved, Workbench};
+use super::{RunRequest, Resolved, Workbench};
 
 /// The maximum number of saved files whose names differ only in a numeric suffix.
 const NAME_SUFFIX_MAX: u32 = 1_000;
@@ -44,7 +43,7 @@ pub(super) struct Run<'a> {
 /// Says how a failing run ends, as in `violates agreement: ..`.
 pub(super) fn ending_of(report: &Report) -> String {
     match report.violations.first() {
-        Some(violation) => format!("violates {}: {}", label(&violation.property), violation.text),
+        Some(violation) => format!("violates {}: {}", violation.property, violation.text),
         None => format!("outcome: {}", report.outcome),
     }
 }
@@ -62,11 +61,11 @@ impl Workbench {
 
     /// Resolves an experiment with its defaults, and with the seed that it was saved with, if any.
     pub(crate) fn resolve_saved(&self, experiment: &str) -> Result<Resolved, Problems> {
-        let mut order = Order::new(experiment);
+        let mut run_request = RunRequest::new(experiment);
         if let Some(seed) = self.gallery.find(experiment)?.seed() {
-            order.seed = seed;
+            run_request.seed = seed;
         }
-        self.resolve(order)
+        self.resolve(run_request)
     }
 
     /// Whether this experiment is a failure that a search has saved, rather than a run that the lab has saved.
@@ -131,7 +130,7 @@ pub(super) fn save(
     let failure = Experiment {
         title: format!("{}: seed {seed}", resolved.experiment.title),
         about: format!("{ABOUT_SAVED} {}.", run.ends),
-        check: resolved.order.check.clone().unwrap_or_else(|| resolved.experiment.check.clone()),
+        check: resolved.run_request.check.clone().unwrap_or_else(|| resolved.experiment.check.clone()),
         ..resolved.experiment.clone()
     };
     case.protocol = Some(failure.protocol.clone());
@@ -152,7 +151,7 @@ pub(super) fn save(
         let stem = format!("{name}-seed-{seed}{stage}{suffix}");
         let file = folder.join(format!("{stem}.star"));
         let header = format!("{comment}\n{SAVED_BY}{VERSION}\nrumormill run {}", shell_word(&file.to_string_lossy()));
-        let mut written = failure.write_seeded(&header, &stem, &resolved.order.values, &setup, Some(seed));
+        let mut written = failure.write_seeded(&header, &stem, &resolved.run_request.values, &setup, Some(seed));
         if let Some(program) = program {
             written = written.naming(program, folder);
         }

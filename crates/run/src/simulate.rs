@@ -82,9 +82,9 @@ impl Running {
 
     /// Advances the simulation in steps, and serves requests between them. Returns the outcome and the error, if any.
     fn drive(&mut self, simulation: &mut dyn Simulated) -> (Outcome, Option<String>) {
-        let order = &self.resolved.order;
-        let speed = order.speed;
-        let from = order.branch.as_ref().map_or(Instant::ZERO, |branch| Instant::ZERO + branch.at);
+        let run_request = &self.resolved.run_request;
+        let speed = run_request.speed;
+        let from = run_request.branch.as_ref().map_or(Instant::ZERO, |branch| Instant::ZERO + branch.at);
         let mut pace = Pace::new(speed, from);
         loop {
             for FaultRequest { fault, answer } in self.control.take_faults() {

@@ -17,7 +17,7 @@ impl Workbench {
     /// Returns the speed at which this simulation plays in 10 to 25 seconds, based on an unrecorded trial run.
     #[must_use]
     pub fn watchable_speed(&self, resolved: &Resolved) -> Speed {
-        let is_small = resolved.order.mode == Mode::Sim && resolved.setup.peers <= PEERS_MAX;
+        let is_small = resolved.run_request.mode == Mode::Sim && resolved.setup.peers <= PEERS_MAX;
         // Ignore a panic here, because the actual run will report it.
         if is_small && let Ok(Some(seconds)) = rumormill_sim::catch_panic(|| self.virtual_seconds(resolved)) {
             return Speed::Times(speed_for(seconds));

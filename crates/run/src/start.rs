@@ -43,7 +43,7 @@ pub(super) fn start(
 ) -> Result<RunHandle, StartError> {
     let mut file = resolved.run_file();
     file.checks = resolved.checks(&protocol.properties())?;
-    let recorder = match &resolved.order.record {
+    let recorder = match &resolved.run_request.record {
         Some(runs) => Some(Recorder::create(runs, file.clone())?),
         None => None,
     };
@@ -121,7 +121,7 @@ impl Running {
     }
 
     fn run_in_its_mode(&mut self) -> End {
-        if self.resolved.order.mode == Mode::Sim {
+        if self.resolved.run_request.mode == Mode::Sim {
             return self.simulate();
         }
         self.start_checker();

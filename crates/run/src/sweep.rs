@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::gauges::Gauges;
 use super::trial::Trial;
-use super::{Mode, Order, Resolved, Workbench};
+use super::{Mode, RunRequest, Resolved, Workbench};
 use rumormill_experiment::{Problem, Problems};
 
 /// The maximum number of runs in a sweep: parameter values times seeds.
@@ -26,7 +26,7 @@ pub(crate) const UNITS: [&str; 6] = ["", "s", "events", "messages", "bytes", "sh
 #[derive(Clone, Debug)]
 pub struct Sweep {
     /// The base request: the experiment, the other parameter values and the mode.
-    pub order: Order,
+    pub run_request: RunRequest,
     /// The parameter to vary.
     pub parameter: String,
     /// The values to try.
@@ -130,14 +130,14 @@ impl Workbench {
 
     /// Resolves a sweep's request for one value of its parameter. The errors name that value.
     fn resolve_point(&self, sweep: &Sweep, value: &serde_json::Value) -> Result<Resolved, Problems> {
-        let mut order = Order { threads: 1, record: None, ..sweep.order.clone() };
-        order.values.insert(sweep.parameter.clone(), value.clone());
-        let mut problems = match self.resolve(order.clone()) {
+        let mut run_request = RunRequest { threads: 1, record: None, ..sweep.run_request.clone() };
+        run_request.values.insert(sweep.parameter.clone(), value.clone());
+        let mut problems = match self.resolve(run_request.clone()) {
             Ok(resolved) => return Ok(resolved),
             Err(problems) => problems,
         };
         // An unknown parameter is an error for every swept value, so do not attribute it to this one.
-        if !self.sets_unknown_parameter(&order) {
+        if !self.sets_unknown_parameter(&run_request) {
             for problem in &mut problems.0 {
                 problem.message = format!("at {} = {}: {}", sweep.parameter, shown(value), problem.message);
             }
@@ -145,9 +145,9 @@ impl Workbench {
         Err(problems)
     }
 
-    fn sets_unknown_parameter(&self, order: &Order) -> bool {
-        let Ok(experiment) = self.gallery.find(&order.experiment) else { return false };
-        order.values.keys().any(|name| experiment.parameter(name).is_none())
+    fn sets_unknown_parameter(&self, run_request: &RunRequest) -> bool {
+        let Ok(experiment) = self.gallery.find(&run_request.experiment) else { return false };
+        run_request.values.keys().any(|name| experiment.parameter(name).is_none())
     }
 
     /// Runs a sweep: simulations on `threads` threads, real processes one run at a time. `progress` is called after
@@ -194,7 +194,7 @@ impl Workbench {
                 runs.lock().unwrap_or_else(PoisonError::into_inner).push(run);
             }
         };
-        let threads = if sweep.order.mode == Mode::Sim { threads.max(1) } else { 1 };
+        let threads = if sweep.run_request.mode == Mode::Sim { threads.max(1) } else { 1 };
         std::thread::scope(|scope| {
             for _ in 1..threads {
                 scope.spawn(work);
@@ -223,8 +223,8 @@ impl Sweep {
         measures.sort_unstable();
         measures.dedup();
         Swept {
-            experiment: self.order.experiment.clone(),
-            mode: self.order.mode,
+            experiment: self.run_request.experiment.clone(),
+            mode: self.run_request.mode,
             parameter: self.parameter.clone(),
             seeds,
             points,
@@ -351,7 +351,7 @@ mod tests {
     #[test]
     fn csv_output_escapes_parameter_values() {
         let sweep = Sweep {
-            order: Order::new("flood"),
+            run_request: RunRequest::new("flood"),
             parameter: "messages".into(),
             points: vec![json!("1 if peerid == 1 else 0"), json!("max(1, \"2\")")],
             seeds: 1..=2,

@@ -9,7 +9,7 @@ use rumormill_core::{Instant, Outcome};
 use rumormill_trace::{Run, RunFile};
 use serde_json::json;
 
-use super::{Mode, Observer, Order, PeerCommand, Progress, SearchRequest, Speed, Workbench};
+use super::{Mode, Observer, RunRequest, PeerCommand, Progress, SearchRequest, Speed, Workbench};
 use crate::Registry;
 use rumormill_experiment::Gallery;
 
@@ -22,22 +22,22 @@ fn workbench() -> Workbench {
     Workbench { gallery: Gallery::new(), registry: Registry::new(), peer }
 }
 
-fn order(values: &[(&str, serde_json::Value)]) -> Order {
+fn run_request(values: &[(&str, serde_json::Value)]) -> RunRequest {
     let values = values.iter().map(|(name, value)| ((*name).to_string(), value.clone())).collect();
-    Order { values, ..Order::new("flood") }
+    RunRequest { values, ..RunRequest::new("flood") }
 }
 
-fn run(order: Order) -> RunFile {
+fn run(run_request: RunRequest) -> RunFile {
     let workbench = workbench();
-    workbench.start(workbench.resolve(order).unwrap(), Box::new(())).unwrap().wait()
+    workbench.start(workbench.resolve(run_request).unwrap(), Box::new(())).unwrap().wait()
 }
 
-fn digest(order: Order) -> String {
-    run(order).digest.unwrap()
+fn digest(run_request: RunRequest) -> String {
+    run(run_request).digest.unwrap()
 }
 
-fn error_of(order: Order) -> String {
-    workbench().resolve(order).unwrap_err().to_string()
+fn error_of(run_request: RunRequest) -> String {
+    workbench().resolve(run_request).unwrap_err().to_string()
 }
 
 /// An observer that counts the calls of its methods.
@@ -75,7 +75,7 @@ fn completion_is_recorded_in_the_run_file_and_reported_to_the_observer() {
     let counter = Counter::default();
     let messages = json!("100 if peerid == 1 else 0");
     let handle = workbench
-        .start(workbench.resolve(order(&[("messages", messages)])).unwrap(), Box::new(counter.clone()))
+        .start(workbench.resolve(run_request(&[("messages", messages)])).unwrap(), Box::new(counter.clone()))
         .unwrap();
     let file = handle.wait();
     assert_eq!((file.outcome, &file.error), (Some(Outcome::Completed), &None));
@@ -86,18 +86,18 @@ fn completion_is_recorded_in_the_run_file_and_reported_to_the_observer() {
 
 #[test]
 fn digest_is_independent_of_threads_and_recording() {
-    let first = digest(order(&[]));
-    assert_eq!(first, digest(Order { threads: 2, ..order(&[]) }));
-    assert_ne!(first, digest(Order { seed: 2, ..order(&[]) }));
+    let first = digest(run_request(&[]));
+    assert_eq!(first, digest(RunRequest { threads: 2, ..run_request(&[]) }));
+    assert_ne!(first, digest(RunRequest { seed: 2, ..run_request(&[]) }));
     let folder = tempfile::tempdir().unwrap();
-    assert_eq!(first, digest(Order { record: Some(folder.path().into()), ..order(&[]) }));
+    assert_eq!(first, digest(RunRequest { record: Some(folder.path().into()), ..run_request(&[]) }));
 }
 
 #[test]
 fn replay_reproduces_recorded_digest() {
     let folder = tempfile::tempdir().unwrap();
-    let order = Order { record: Some(folder.path().into()), ..Order::new("flood-faults") };
-    let file = run(Order { seed: 3, ..order });
+    let run_request = RunRequest { record: Some(folder.path().into()), ..RunRequest::new("flood-faults") };
+    let file = run(RunRequest { seed: 3, ..run_request });
     let recorded = Run::open(&file.name, folder.path()).unwrap();
     assert_eq!(recorded.file(), &file);
     assert!(recorded.events().count() > 100);
@@ -110,8 +110,8 @@ fn replay_reproduces_recorded_digest() {
 #[test]
 fn a_speed_limited_run_can_be_stopped() {
     let workbench = workbench();
-    let order = Order { speed: Speed::Times(0.01), ..order(&[]) };
-    let handle = workbench.start(workbench.resolve(order).unwrap(), Box::new(())).unwrap();
+    let run_request = RunRequest { speed: Speed::Times(0.01), ..run_request(&[]) };
+    let handle = workbench.start(workbench.resolve(run_request).unwrap(), Box::new(())).unwrap();
     std::thread::sleep(Duration::from_millis(60));
     assert!(!handle.is_ended());
     handle.stop();
@@ -122,26 +122,26 @@ fn a_speed_limited_run_can_be_stopped() {
 
 #[test]
 fn invalid_requests_are_rejected_before_the_run() {
-    assert!(error_of(order(&[("peers", json!(0))])).starts_with("peers: 0 is not between 1 and 16777215"));
-    assert!(error_of(order(&[("peers", json!(1_000_000_000))])).starts_with("peers: "));
-    let too_many_peers = Order { mode: Mode::Processes, ..order(&[("peers", json!(5_000))]) };
+    assert!(error_of(run_request(&[("peers", json!(0))])).starts_with("peers: 0 is not between 1 and 16777215"));
+    assert!(error_of(run_request(&[("peers", json!(1_000_000_000))])).starts_with("peers: "));
+    let too_many_peers = RunRequest { mode: Mode::Processes, ..run_request(&[("peers", json!(5_000))]) };
     assert_eq!(
         error_of(too_many_peers),
         "peers: 5000 real peers exceed the limit of 1000 (run it as sim, or use fewer peers)"
     );
-    let too_many_processes = Order { mode: Mode::Processes, peers_per_process: 1, ..order(&[("peers", json!(500))]) };
+    let too_many_processes = RunRequest { mode: Mode::Processes, peers_per_process: 1, ..run_request(&[("peers", json!(500))]) };
     assert!(error_of(too_many_processes).starts_with("peers-per-process: 500 processes"));
-    assert!(error_of(Order { threads: 0, ..order(&[]) }).starts_with("threads: "));
-    assert!(error_of(Order { time_limit: Some(Duration::ZERO), ..order(&[]) }).starts_with("time-limit: "));
-    assert!(error_of(Order::new("flod")).contains("did you mean flood?"));
+    assert!(error_of(RunRequest { threads: 0, ..run_request(&[]) }).starts_with("threads: "));
+    assert!(error_of(RunRequest { time_limit: Some(Duration::ZERO), ..run_request(&[]) }).starts_with("time-limit: "));
+    assert!(error_of(RunRequest::new("flod")).contains("did you mean flood?"));
     let mut empty = workbench();
     empty.registry = Registry::empty().protocol::<rumormill_flood_protocol::Flood>("floods");
-    assert!(empty.resolve(order(&[])).unwrap_err().to_string().contains("did you mean floods?"));
+    assert!(empty.resolve(run_request(&[])).unwrap_err().to_string().contains("did you mean floods?"));
 }
 
 #[test]
 fn a_missing_peer_binary_fails_the_run() {
-    let file = run(Order { mode: Mode::Processes, ..order(&[]) });
+    let file = run(RunRequest { mode: Mode::Processes, ..run_request(&[]) });
     assert_eq!(file.outcome, Some(Outcome::Failed));
     assert!(file.error.unwrap().contains("/nonexistent/rumormill"));
 }
@@ -150,8 +150,8 @@ fn a_missing_peer_binary_fails_the_run() {
 fn an_unwritable_folder_is_reported_before_the_run() {
     let folder = tempfile::NamedTempFile::new().unwrap();
     let workbench = workbench();
-    let order = Order { record: Some(folder.path().join("runs")), ..order(&[]) };
-    let error = workbench.start(workbench.resolve(order).unwrap(), Box::new(())).unwrap_err().to_string();
+    let run_request = RunRequest { record: Some(folder.path().join("runs")), ..run_request(&[]) };
+    let error = workbench.start(workbench.resolve(run_request).unwrap(), Box::new(())).unwrap_err().to_string();
     assert!(error.contains("runs"), "{error}");
 }
 
@@ -160,26 +160,26 @@ fn an_injected_bug_is_found_shrunk_and_saved() {
     let folder = tempfile::tempdir().unwrap();
     let tried = AtomicU64::new(0);
     let values = [("anti_entropy".to_string(), json!(false))].into();
-    let order = Order { values, ..Order::new("flood-faults") };
-    let request = SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(order, 1..=20) };
+    let run_request = RunRequest { values, ..RunRequest::new("flood-faults") };
+    let request = SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(run_request, 1..=20) };
     let found =
         workbench().search(&request, |_| _ = tried.fetch_add(1, Ordering::Relaxed), &AtomicBool::new(false)).unwrap();
     assert_eq!(found.unsaved, None);
     let failure = found.failure.unwrap();
     assert_eq!((failure.outcome, failure.minimal), (Outcome::Violated, true), "{failure:?}");
-    assert_eq!(failure.violation.as_ref().unwrap().property, "everyone_has_all", "{failure:?}");
+    assert_eq!(failure.violation.as_ref().unwrap().property, "eventual_delivery", "{failure:?}");
     assert!(failure.peers == 2 && failure.faults <= 2, "at most a fault and its recovery: {failure:?}");
     assert!(tried.into_inner() > 2 && failure.tries > 2);
-    let again = run(Order { seed: failure.seed, ..Order::new(failure.file.display().to_string()) });
+    let again = run(RunRequest { seed: failure.seed, ..RunRequest::new(failure.file.display().to_string()) });
     assert_eq!((again.outcome, again.violations.first()), (Some(Outcome::Violated), failure.violation.as_ref()));
 }
 
 #[test]
 fn flood_protocol_passes_under_faults_for_every_seed() {
     let folder = tempfile::tempdir().unwrap();
-    let order = Order::new("flood-faults");
+    let run_request = RunRequest::new("flood-faults");
     let seeds = rumormill_test_kit::scaled(8, 30);
-    let request = SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(order, 1..=seeds) };
+    let request = SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(run_request, 1..=seeds) };
     let found = workbench().search(&request, |_| {}, &AtomicBool::new(false)).unwrap();
     assert_eq!((found.held, found.failure), (seeds, None));
     assert_eq!(folder.path().read_dir().unwrap().count(), 0);

@@ -15,7 +15,7 @@ use rumormill_sim::{Report, Settings, catch_panic};
 use rumormill_trace::{Messages, RunFile, Target};
 
 use super::gauges::Gauges;
-use super::{Mode, Order, Resolved, Workbench};
+use super::{Mode, RunRequest, Resolved, Workbench};
 use rumormill_experiment::Setup;
 
 /// The virtual time between checks for cancellation.
@@ -106,9 +106,9 @@ impl Workbench {
         cancel: &AtomicBool,
         gauges: Option<Gauges>,
     ) -> Option<Trial> {
-        let order = Order { seed, record: None, ..resolved.order.clone() };
-        let resolved = Resolved { order, experiment: resolved.experiment.clone(), setup: setup.clone() };
-        if resolved.order.mode != Mode::Sim {
+        let run_request = RunRequest { seed, record: None, ..resolved.run_request.clone() };
+        let resolved = Resolved { run_request, experiment: resolved.experiment.clone(), setup: setup.clone() };
+        if resolved.run_request.mode != Mode::Sim {
             return self.wait_for(resolved, cancel).map(|file| Trial::of_file(&file));
         }
         match catch_panic(|| self.simulate_alone(&resolved, cancel, gauges)) {

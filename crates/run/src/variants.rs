@@ -97,9 +97,9 @@ impl Variants {
         let mut derived = self.derived();
         let mut candidates = Vec::new();
         for parameter in &current.experiment.parameters {
-            let value = current.order.values.get(&parameter.name).unwrap_or(&parameter.default);
+            let value = current.run_request.values.get(&parameter.name).unwrap_or(&parameter.default);
             for value in simpler(parameter, value) {
-                let mut values = current.order.values.clone();
+                let mut values = current.run_request.values.clone();
                 values.insert(parameter.name.clone(), value);
                 let Some(variant) = derive(&current, values, &mut derived) else { continue };
                 if workload_of(&variant) <= workload_of(&current) {
@@ -113,19 +113,19 @@ impl Variants {
 
 /// Whether the experiment's own plan has shared starts. A plan that only has them by default does not count.
 fn asks_for_shared_starts(variant: &Resolved) -> bool {
-    variant.experiment.resolve(&variant.order.values).is_ok_and(|setup| setup.plan.shared_start(0).is_some())
+    variant.experiment.resolve(&variant.run_request.values).is_ok_and(|setup| setup.plan.shared_start(0).is_some())
 }
 
 /// Returns `current` with other values, or `None` if they are invalid. `derived` caches the result, and keeps it for
 /// saving a failure.
 fn derive(current: &Resolved, values: Values, derived: &mut Vec<Resolved>) -> Option<Resolved> {
-    let known = derived.iter().find(|known| known.order.values == values);
+    let known = derived.iter().find(|known| known.run_request.values == values);
     let setup = match known {
         Some(known) => known.setup.clone(),
         None => current.experiment.resolve(&values).ok()?,
     };
     let mut variant = current.clone();
-    variant.order.values = values;
+    variant.run_request.values = values;
     variant.setup = Setup { stop: current.setup.stop, ..setup };
     if known.is_none() {
         derived.push(variant.clone());
@@ -150,10 +150,10 @@ fn most_varied_first(mut rest: Vec<Resolved>) -> Vec<Resolved> {
 
 /// Counts the pairs of values that a variant has in common with each of the others.
 fn overlap(variant: &Resolved, others: &[Resolved]) -> usize {
-    let values = &variant.order.values;
+    let values = &variant.run_request.values;
     let mut pairs = 0;
     for other in others {
-        let common = other.order.values.iter().filter(|(name, value)| values.get(*name) == Some(value)).count();
+        let common = other.run_request.values.iter().filter(|(name, value)| values.get(*name) == Some(value)).count();
         pairs += common.pow(2);
     }
     pairs

@@ -16,7 +16,7 @@ use crate::explore::screen;
 use crate::found_by::FoundBy;
 use crate::registry::own_projects;
 use crate::saved::{Run, ending_of, save};
-use crate::{Order, Workbench};
+use crate::{RunRequest, Workbench};
 
 /// The result of [`Workbench::verify`].
 #[derive(Clone, Debug, Serialize)]
@@ -67,7 +67,7 @@ impl Verified {
 /// What to verify, and how.
 struct Task<'a> {
     /// The user's options. Their `experiment` is the path of the failure's file.
-    order: Order,
+    run_request: RunRequest,
     /// The failure, as the experiment that was saved.
     failure: Experiment,
     /// The failure's JSON file. A failure of release 0.1.0 has none.
@@ -83,17 +83,17 @@ impl Workbench {
     ///
     /// # Errors
     /// When the file is not a saved failure, or cannot be run.
-    pub fn verify(&self, mut order: Order, goal: &Goal<'_>, folder: Option<&Path>) -> Result<Verified, Problems> {
-        let opened = self.gallery.find(&order.experiment)?;
+    pub fn verify(&self, mut run_request: RunRequest, goal: &Goal<'_>, folder: Option<&Path>) -> Result<Verified, Problems> {
+        let opened = self.gallery.find(&run_request.experiment)?;
         if !opened.is_saved_run() {
             let problem = Problem::new("this file is not a saved failure")
                 .next("pass one of the files that `rumormill explore` writes to failures/");
-            return Err(problem.in_file(&order.experiment).into());
+            return Err(problem.in_file(&run_request.experiment).into());
         }
-        order.seed = opened.seed().unwrap_or(order.seed);
-        let case = read_case(&order.experiment)?;
-        let failure = self.trusted_experiment_beside(&order.experiment).unwrap_or(opened);
-        let task = Task { order, failure, case, goal, folder };
+        run_request.seed = opened.seed().unwrap_or(run_request.seed);
+        let case = read_case(&run_request.experiment)?;
+        let failure = self.trusted_experiment_beside(&run_request.experiment).unwrap_or(opened);
+        let task = Task { run_request, failure, case, goal, folder };
 
         let Some(found_by) = FoundBy::of(&task.failure) else {
             return self.verify_as_saved(&task, today::change_of_hosts(&task.failure, &self.gallery));
@@ -126,16 +126,16 @@ impl Workbench {
 
     /// Verifies a failure with its saved settings, because its experiment is unknown, as that of a Rust test is.
     fn verify_as_saved(&self, task: &Task<'_>, doubt: Option<String>) -> Result<Verified, Problems> {
-        let Task { order, case, goal, folder, .. } = task;
-        let resolved = self.resolve(Order { threads: 1, ..order.clone() })?;
+        let Task { run_request, case, goal, folder, .. } = task;
+        let resolved = self.resolve(RunRequest { threads: 1, ..run_request.clone() })?;
         let protocol = self.protocol_of(&resolved.experiment)?;
         let subject = protocol.subject(&resolved.checks(&protocol.properties())?);
         let subject = subject
             .ok_or_else(|| Problem::new("the failure's protocol does not support searches, which verify needs"))?;
         let settings = resolved.settings();
-        let search = Search::around(subject, case.as_ref(), &settings).threads(order.threads);
+        let search = Search::around(subject, case.as_ref(), &settings).threads(run_request.threads);
         let verification = search.verify(case.as_ref(), Some(&settings), goal);
-        let mut verification = verification.map_err(|why| Problem::new(why).in_file(&order.experiment))?;
+        let mut verification = verification.map_err(|why| Problem::new(why).in_file(&run_request.experiment))?;
         if let Some(doubt) = &doubt {
             verification.withdraw(doubt.clone());
         }

@@ -8,7 +8,7 @@ use rumormill_check::TraceChecker;
 use rumormill_core::explanation::Names;
 use rumormill_core::plan::Timed;
 use rumormill_core::plan::words::span;
-use rumormill_core::property::{Gap, label, labels};
+use rumormill_core::property::{Gap, listed};
 use serde::{Deserialize, Serialize};
 
 use assertions::Assertions;
@@ -130,7 +130,7 @@ impl Assessment {
         let mut summary = Summary::default();
         (summary.vacuous, summary.properties) = checker.names().partition(|name| checker.vacuous().contains(name));
         let gaps =
-            checker.undecided().iter().map(|(name, why)| undecided(&format!("{} is undecided: {why}", label(name))));
+            checker.undecided().iter().map(|(name, why)| undecided(&format!("{} is undecided: {why}", name)));
         Self { summary, unapplied: Vec::new(), gaps: gaps.collect(), names: Names::default(), has_nemesis: false }
     }
 }
@@ -253,7 +253,7 @@ pub(crate) fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed
         && !names.is_empty()
         && !names.iter().any(|name| witnessed.is_seen(name))
     {
-        let names = labels(names);
+        let names = listed(names);
         let text = format!(
             "no run gave {names} anything to check. Add the faults or requests that they are about, or other properties"
         );

@@ -37,7 +37,7 @@ mod counterexample;
 pub(crate) mod deadline;
 mod events;
 mod executor;
-pub(crate) mod gravity;
+pub(crate) mod severity;
 mod growth;
 pub(crate) mod jobs;
 mod kept;
@@ -79,7 +79,7 @@ pub(crate) use subject::test_line;
 pub use subject::{Exchange, Identity};
 pub use table::{Cell, Effect, Row, Table};
 #[doc(hidden)]
-pub use table::{Opening, Round};
+pub use table::{TablePlan, Round};
 
 // Users find the types of all stages here. The search itself uses none of the later stages.
 pub use crate::evidence::{Activity, Assessment, Handlers, Inconclusive, Operations, Runs};
@@ -115,7 +115,7 @@ pub struct Search<'a> {
     pub(crate) folder: Option<PathBuf>,
     pub(crate) corpus: Option<PathBuf>,
     /// The rows of the [`Table`]: runs with one fault each, which precede the seeds.
-    pub(crate) opening: Opening,
+    pub(crate) table_plan: TablePlan,
 }
 
 /// A progress notification from a search.
@@ -251,7 +251,7 @@ impl<'a> Search<'a> {
             allowed: Vec::new(),
             folder: None,
             corpus: None,
-            opening: Opening::default(),
+            table_plan: TablePlan::default(),
         }
     }
 
@@ -335,8 +335,8 @@ impl<'a> Search<'a> {
     /// Lets the search begin with the rows of a [`Table`].
     #[doc(hidden)]
     #[must_use]
-    pub fn opening_with(self, opening: Opening) -> Self {
-        Self { opening, ..self }
+    pub fn with_table_plan(self, table_plan: TablePlan) -> Self {
+        Self { table_plan, ..self }
     }
 
     /// Returns a seed's settings, with the allowed gaps and the time that the protocol gets to converge.
@@ -353,7 +353,7 @@ impl<'a> Search<'a> {
     /// Returns the settings with which a run's seed began. A row of the table has no random faults, so its own settings
     /// are returned.
     pub(crate) fn origin_of(&self, settings: &Settings) -> Settings {
-        let is_row = self.opening.rows.iter().any(|(.., row)| row.parameters == settings.parameters);
+        let is_row = self.table_plan.rows.iter().any(|(.., row)| row.parameters == settings.parameters);
         if is_row { settings.clone() } else { self.settings_of(settings.seed) }
     }
 

@@ -11,7 +11,6 @@ mod confidence;
 use std::fmt;
 
 use rumormill_core::Outcome;
-use rumormill_core::property::label;
 use serde::Serialize;
 
 use crate::search::neighbours::{Ending, Neighbourhood};
@@ -112,7 +111,7 @@ impl Search<'_> {
         if let Some(case) = case
             && let Some(property) = self.unchecked_property(case)
         {
-            let doubt = format!("{} was not checked; restore it, and do not skip it", label(property));
+            let doubt = format!("{} was not checked; restore it, and do not skip it", property);
             return Ok(Verification { doubt: Some(doubt), ..verifier.result });
         }
 

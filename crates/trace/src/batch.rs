@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use rumormill_core::property::current_name;
 use rumormill_core::trace::{BODY_BYTES_MAX, Event, EventId, Kind};
 use rumormill_core::{Instant, PeerId};
 
@@ -168,6 +169,7 @@ impl Batch {
 
     #[inline]
     pub(crate) fn event(&self, row: &Row) -> EventRef<'_> {
+        let name = self.names.get(row.name);
         EventRef {
             id: row.id,
             time: row.time,
@@ -176,7 +178,7 @@ impl Batch {
             kind: row.kind,
             other: row.other,
             cause: row.cause,
-            name: self.names.get(row.name),
+            name: if row.kind == Kind::Violated { current_name(name) } else { name },
             value: row.value,
             goal: row.goal,
             bytes: row.bytes,

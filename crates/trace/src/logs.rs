@@ -7,7 +7,6 @@ use rumormill_core::explanation::Names;
 use rumormill_core::facts::health::{HEALTH, TESTS};
 use rumormill_core::facts::{ClientCall, Refusal};
 use rumormill_core::plan::words::SCAFFOLDING;
-use rumormill_core::property::label;
 use rumormill_core::trace::{Event, EventId, Kind, LABEL, OUTPUT, READY};
 use serde::Serialize;
 
@@ -122,7 +121,7 @@ impl Logs {
             (Kind::Crashed, _) if self.latest_fault != Some(event.time) => {
                 self.push(event, LineKind::Fault, &format!("peer {peer} is down: {text}"));
             }
-            (Kind::Violated, name) => self.push(event, LineKind::Violation, &format!("{}: {text}", label(name))),
+            (Kind::Violated, name) => self.push(event, LineKind::Violation, &format!("{}: {text}", name)),
             _ => {}
         }
         if self.is_full() {

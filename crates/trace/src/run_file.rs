@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use rumormill_core::property::rename_stored;
 use rumormill_core::chart::Chart;
 use rumormill_core::plan::Plan;
 use rumormill_core::trace::EventId;
@@ -149,7 +150,10 @@ impl RunFile {
                 Self::FORMAT
             ));
         }
-        serde_json::from_slice(bytes).map_err(|error| format!("unreadable: {error}"))
+        let mut file: Self = serde_json::from_slice(bytes).map_err(|error| format!("unreadable: {error}"))?;
+        let violated = file.violations.iter_mut().map(|violation| &mut violation.property);
+        rename_stored(Some(&file.build.version), violated.chain(&mut file.checks));
+        Ok(file)
     }
 
     /// Returns whether the run has sends but no deliveries or drops, as when a launched program uses its own sockets.

@@ -15,7 +15,6 @@ import { usePolled } from "../state/polled";
 import { format, go, runRoute } from "../state/route";
 import { adopt } from "../state/run-form";
 import { exact, outOf, percent, plural } from "../text/format";
-import { propertyLabel } from "../text/property-label";
 import { FaultTableView } from "./fault-table";
 import { Mark, OutcomeGrid, outcomeLabel, tally } from "./outcome-grid";
 import "../metrics/metrics.css";
@@ -203,7 +202,7 @@ function CoverageSummary({ of }: { of: Coverage }) {
       <h2>Coverage</h2>
       <dl class="facts">
         <dt>checked</dt>
-        <dd>{of.properties.map(propertyLabel).join(", ") || "no property"}</dd>
+        <dd>{of.properties.join(", ") || "no property"}</dd>
         <dt>faults applied</dt>
         <dd>
           {exact(of.faults_applied)} of {exact(of.faults_planned)} planned

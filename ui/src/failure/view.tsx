@@ -6,7 +6,6 @@ import { BeforeCrashes } from "../hosts/before-crashes";
 import type { RunModel } from "../model/run";
 import { usePolled } from "../state/polled";
 import { route, updateRoute } from "../state/route";
-import { propertyLabel } from "../text/property-label";
 import { followDiagrams } from "./scroll";
 import "../../../crates/trace/src/report/failure.css";
 import "./view.css";
@@ -38,7 +37,7 @@ export function FailureView({ model }: { model: RunModel }) {
       mark.ariaCurrent = mark.getAttribute("data-event") === selected ? "true" : null;
   }, [selected, value]);
   if (!value || !first) {
-    const text = violations.map((of) => `${propertyLabel(of.property)}: ${of.text}`).join("\n");
+    const text = violations.map((of) => `${of.property}: ${of.text}`).join("\n");
     const status = value ? "No property was violated." : "Reading the recording…";
     return <p class="empty failure-text">{error ? `${text} (${error})` : text || status}</p>;
   }

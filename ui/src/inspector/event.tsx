@@ -5,7 +5,7 @@ import { useEffect, useState } from "preact/hooks";
 import { LabError } from "../api/client";
 import { type Cone, fetchRecordedEvent, type MessageBody, recording } from "../api/recording";
 import type { LogLine, Run } from "../api/types";
-import { describe, describeIn, kindLabel, nameLabel, textOf } from "../log/format";
+import { describe, describeIn, kindLabel, textOf } from "../log/format";
 import type { RunModel } from "../model/run";
 import { resultText } from "../protocol/operations";
 import { cursor, seekEvent } from "../state/cursor";
@@ -148,7 +148,7 @@ function Fields({ line, model }: { line: LogLine; model: RunModel }) {
           <PeerButton peer={line.other} model={model} />
         </Fact>
       )}
-      {line.name && <Fact name="name">{nameLabel(line)}</Fact>}
+      {line.name && <Fact name="name">{line.name}</Fact>}
       {line.goal > 0 && (
         <Fact name="target">
           {exact(line.value)}/{exact(line.goal)}

@@ -11,7 +11,6 @@ import { openModel, watchRun } from "../state/open-run";
 import { format, runRoute, updateRoute } from "../state/route";
 import { describeFault } from "../text/faults";
 import { exact, span } from "../text/format";
-import { propertyLabel } from "../text/property-label";
 import { Heal } from "./fault-controls";
 
 /** Maximum number of faults listed. The rest appear only on the timeline. */
@@ -52,7 +51,7 @@ export function Violations({ run }: { run: Run }) {
                 } else seek(of.at_s);
               }}
             >
-              {propertyLabel(of.property)} <span class="number">at {span(of.at_s)}</span>
+              {of.property} <span class="number">at {span(of.at_s)}</span>
             </button>
             <p>{withHostNames(openModel.value, of.text)}</p>
           </li>

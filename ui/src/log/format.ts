@@ -4,17 +4,11 @@ import type { LogLine } from "../api/types";
 import { isHealthNote, withHostNames } from "../model/hosts";
 import type { RunModel } from "../model/run";
 import { bytes, exact, startsWithName } from "../text/format";
-import { propertyLabel } from "../text/property-label";
 import { formatDebugText } from "../text/values";
 
 /** Returns an event's displayed kind. Requests are part of the fault plan, so the trace records them as faults. */
 export function kindLabel({ kind, name }: Pick<LogLine, "kind" | "name">): string {
   return kind === "fault" && name === "request" ? "request" : kind;
-}
-
-/** Returns an event's displayed name. For a violation, this is the property's label. */
-export function nameLabel({ kind, name }: Pick<LogLine, "kind" | "name">): string {
-  return kind === "violated" ? propertyLabel(name) : name;
 }
 
 export function textOf({ kind, name, text }: Pick<LogLine, "kind" | "name" | "text">): string {
@@ -62,6 +56,6 @@ export function describe(line: LogLine, label: (peer: number) => string = String
     default:
       return startsWithName(text, line.name) || kindLabel(line) === line.name
         ? parts(text, other)
-        : parts(nameLabel(line), other, text);
+        : parts(line.name, other, text);
   }
 }

@@ -1,7 +1,6 @@
 // Buffer of the most recently received log events, with markers for gaps.
 
 import type { LogLine } from "../api/types";
-import { propertyLabel } from "../text/property-label";
 
 /** Number of events retained. Older ones can be fetched from the lab. */
 export const LOG_BUFFER_MAX = 3000;
@@ -55,7 +54,7 @@ export function matches(
     return false;
   if (!filter.text) return true;
   const wanted = filter.text.toLowerCase();
-  return [line.text, line.name, propertyLabel(line.name), line.kind, line.community].some((part) =>
+  return [line.text, line.name, line.kind, line.community].some((part) =>
     part.toLowerCase().includes(wanted),
   );
 }

@@ -4,7 +4,6 @@ import type { Experiment } from "../api/types";
 import { experiments, labError } from "../state/gallery";
 import { experiment } from "../state/run-form";
 import { span } from "../text/format";
-import { propertyLabel } from "../text/property-label";
 import { errorSentence } from "../text/sentences";
 
 export function About() {
@@ -60,7 +59,7 @@ function Facts({ of }: { of: Experiment }) {
       {of.checks && of.checks.length > 0 && (
         <>
           <dt>checks</dt>
-          <dd>{of.checks.map(propertyLabel).join(", ")}</dd>
+          <dd>{of.checks.join(", ")}</dd>
         </>
       )}
     </dl>

@@ -3,7 +3,6 @@
 import type { FieldError, Run, TargetCount } from "../api/types";
 import { isNetwork } from "../systems/chart-network/status";
 import { exact, outOf, plural, quoted, span } from "./format";
-import { propertyLabel } from "./property-label";
 
 /** Explains a shortfall: a peer that is down does not count, even if it had met the target. */
 function downRemark({ met, peers }: TargetCount, down: number): string {
@@ -43,7 +42,7 @@ export function describeCone(events: number, peers: number): string {
 
 /** Describes a violation: `property "agreement" violated`. */
 export function describeViolation(property: string): string {
-  return `property ${quoted(propertyLabel(property))} violated`;
+  return `property ${quoted(property)} violated`;
 }
 
 /** Describes how a run ended, with advice if it hit the time limit. */
@@ -61,7 +60,7 @@ export function outcomeSentence(run: Run, down = 0): string {
       return `Stopped ${after}: ${targets}.`;
     case "violated": {
       const first = run.violations?.[0];
-      if (first) return `Violated at ${span(first.at_s)}: ${propertyLabel(first.property)}.`;
+      if (first) return `Violated at ${span(first.at_s)}: ${first.property}.`;
       return `Violated ${after}: ${error || "a property did not hold"}.`;
     }
     case "failed":

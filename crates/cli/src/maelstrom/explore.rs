@@ -10,7 +10,7 @@ use rumormill_core::plan::FinalReads;
 use rumormill_core::property::Gap;
 use rumormill_experiment::{Experiment, Values, literal};
 use rumormill_programs::maelstrom::{Distribution, FaultKind, Options};
-use rumormill_run::Order;
+use rumormill_run::RunRequest;
 use serde_json::json;
 
 use super::args::NodeArgs;
@@ -65,12 +65,12 @@ impl ExploreArgs {
         }
         if self.search.is_sharded() {
             save_for_shards(&file, &source).map_err(Failure::input)?;
-            return self.search.run(&workbench.open(&file)?, &Order::new(&file), self.threads, &Default::default());
+            return self.search.run(&workbench.open(&file)?, &RunRequest::new(&file), self.threads, &Default::default());
         }
         let experiment = Experiment::read(&name, source, Some(file.into()))?;
         let setup = experiment.resolve(&Values::new())?;
         workbench.gallery = workbench.gallery.with_saved(experiment, setup);
-        self.search.run(&workbench, &Order::new(&name), self.threads, &Default::default())
+        self.search.run(&workbench, &RunRequest::new(&name), self.threads, &Default::default())
     }
 
     /// Returns the Starlark source of the experiment.

@@ -1,7 +1,6 @@
 //! `rumormill replay --events`: one line for each event of a simulation.
 
 use rumormill_core::explanation::Names;
-use rumormill_core::property::label;
 use rumormill_core::trace::{COMPLETED, Event, Kind, LABEL};
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 use rumormill_run::Workbench;
@@ -84,7 +83,7 @@ fn line(event: &Event, names: &Names) -> String {
         Kind::Dropped => format!("lost {name} to {other}"),
         Kind::Progress => format!("progress {name}: {value} of {goal}"),
         Kind::Measured => format!("measured {name}: {value}"),
-        Kind::Violated => format!("violated {}", label(name)),
+        Kind::Violated => format!("violated {}", name),
         Kind::Note if [INVOKED, COMPLETED, RETURNED, FAILED].contains(&&**name) => format!("{name} #{value}"),
         Kind::Timer | Kind::Indicated | Kind::Fault if !text.is_empty() => kind.name().into(),
         _ => format!("{} {name}", kind.name()),

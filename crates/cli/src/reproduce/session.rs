@@ -7,7 +7,7 @@ use anyhow::anyhow;
 use rumormill_core::Outcome;
 use rumormill_core::trace::{Event, Sink};
 use rumormill_experiment::Experiment;
-use rumormill_run::{Observer, Order, Resolved, Workbench};
+use rumormill_run::{Observer, RunRequest, Resolved, Workbench};
 use rumormill_trace::RunFile;
 
 use crate::bar::Bar;
@@ -51,9 +51,9 @@ impl<'a> Session<'a> {
     pub fn measure<S: Sink + Send + 'static>(
         &self,
         experiment: &Experiment,
-        runs: Vec<(Order, S)>,
+        runs: Vec<(RunRequest, S)>,
     ) -> Result<Vec<S>, Halt> {
-        let measured = self.each(runs, "run", |(order, sink)| self.one(experiment, order, sink))?;
+        let measured = self.each(runs, "run", |(run_request, sink)| self.one(experiment, run_request, sink))?;
         measured.into_iter().map(|measured| measured.map_err(Halt::Broken)).collect()
     }
 
@@ -92,10 +92,10 @@ impl<'a> Session<'a> {
         Ok(done.into_iter().map(|(_, worked)| worked).collect())
     }
 
-    fn one<S: Sink + Send + 'static>(&self, experiment: &Experiment, order: Order, sink: S) -> anyhow::Result<S> {
-        let seed = self.seed.wrapping_add(order.seed.wrapping_sub(1));
-        let order = Order { seed, record: None, threads: 1, ..order };
-        let resolved = Resolved::of(experiment.clone(), order, &self.workbench.registry)?;
+    fn one<S: Sink + Send + 'static>(&self, experiment: &Experiment, run_request: RunRequest, sink: S) -> anyhow::Result<S> {
+        let seed = self.seed.wrapping_add(run_request.seed.wrapping_sub(1));
+        let run_request = RunRequest { seed, record: None, threads: 1, ..run_request };
+        let resolved = Resolved::of(experiment.clone(), run_request, &self.workbench.registry)?;
         let (back, sinks) = channel();
         let handle = self.workbench.start(resolved, Box::new(Watch { sink: Some(sink), back }))?;
         self.interrupt.tell(handle.stopper());

@@ -1,7 +1,6 @@
 //! The findings of a search: one for each cause, compared with the last report, and perhaps accepted.
 
 use rumormill_core::explanation::WIDTH;
-use rumormill_core::property::label;
 use rumormill_run::{Cause, Failure, Found};
 use rumormill_trace::{Finding, Suite, Trend};
 
@@ -196,7 +195,7 @@ fn labels_of_unviolated<'a>(found: &Found, properties: impl IntoIterator<Item = 
     let mut labels = Vec::new();
     for property in properties {
         if found.causes.iter().all(|cause| cause.cause != property) {
-            labels.push(label(property).into());
+            labels.push(property.into());
         }
     }
     labels

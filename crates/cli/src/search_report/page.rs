@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use rumormill_core::Outcome;
-use rumormill_run::{Cell, Effect, Found, Mutant, MutantFate, Order, Row, Table, legend};
+use rumormill_run::{Cell, Effect, Found, Mutant, MutantFate, RunRequest, Row, Table, legend};
 use rumormill_trace::{Finding, Run, SearchPage, SearchRow, Trend};
 
 use super::{Reporter, counters, coverage, findings, headline, pass, table, unfinished_shrinking, untried_rows};
@@ -83,13 +83,13 @@ impl Reporter<'_> {
         if self.is_out_of_time() {
             return None;
         }
-        let mut order = Order::new(failure.file.to_string_lossy());
-        order.seed = failure.seed;
-        order.record = Some(folder.into());
+        let mut run_request = RunRequest::new(failure.file.to_string_lossy());
+        run_request.seed = failure.seed;
+        run_request.record = Some(folder.into());
         let share = self.budget.left_for_report(self.interrupt).map(|time| (time / left).max(SHARE_MIN));
         let began = Instant::now();
         let is_over = || self.is_out_of_time() || share.is_some_and(|share| began.elapsed() >= share);
-        let file = self.workbench.wait_until(self.workbench.resolve(order).ok()?, &is_over)?;
+        let file = self.workbench.wait_until(self.workbench.resolve(run_request).ok()?, &is_over)?;
         if matches!(file.outcome, None | Some(Outcome::Stopped)) {
             return None;
         }

@@ -2,7 +2,7 @@
 
 use rumormill_check::RUNTIME_PROPERTIES;
 use rumormill_core::explanation::WIDTH;
-use rumormill_core::property::labels;
+use rumormill_core::property::listed;
 use rumormill_run::Found;
 
 use crate::output;
@@ -74,7 +74,7 @@ fn has_tried(found: &Found, kind: &str, entries: &[&str]) -> bool {
 /// Names the checked properties and counts the assertions. Built-in properties are named only if there are no others.
 fn checked(found: &Found) -> String {
     let own: Vec<String> = found.checked.iter().filter(|name| !is_built_in(name)).cloned().collect();
-    let mut text = labels(if own.is_empty() { &found.checked } else { &own });
+    let mut text = listed(if own.is_empty() { &found.checked } else { &own });
     let declared = found.summary.assertions.len();
     if declared > 0 {
         if !text.is_empty() {
@@ -102,7 +102,7 @@ pub(super) fn lines(found: &Found) -> Vec<String> {
         ("Tried", exercised.tried.join("; ")),
         ("Not tried", exercised.untried.join("; ")),
         ("Code reached", super::coverage::line(found)),
-        ("Not checked", labels(&unchecked(found))),
+        ("Not checked", listed(&unchecked(found))),
         ("Given up", abandoned),
         ("Never reached", summary.never_reached().join("; ")),
         ("Simulated Linux", Vec::from_iter(summary.activity.omitted.iter().cloned()).join("; ")),

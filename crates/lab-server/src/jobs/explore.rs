@@ -5,13 +5,12 @@ use std::sync::atomic::Ordering;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::Outcome;
-use rumormill_core::property::label;
 use rumormill_sim::testing::Summary;
 use serde_json::{Value, json};
 
 use super::Job;
 use rumormill_experiment::{Experiment, Values};
-use rumormill_run::{Failure, Order, SearchRequest, Size, Step, Table, Workbench, legend};
+use rumormill_run::{Failure, RunRequest, SearchRequest, Size, Step, Table, Workbench, legend};
 
 pub(crate) const SEEDS_MAX: u64 = 10_000;
 
@@ -69,9 +68,9 @@ impl ExploreJob {
     ///
     /// # Errors
     /// Fails if the exploration cannot run, is inconclusive or detects nondeterminism.
-    pub(crate) fn run(&self, job: &Job, workbench: &Workbench, order: &Order, dirs: &OutputDirs) -> Result<(), String> {
+    pub(crate) fn run(&self, job: &Job, workbench: &Workbench, run_request: &RunRequest, dirs: &OutputDirs) -> Result<(), String> {
         let seeds = self.seeds.0..=self.seeds.1;
-        let compose_file = workbench.gallery.find(&order.experiment).ok().filter(Experiment::is_compose_file);
+        let compose_file = workbench.gallery.find(&run_request.experiment).ok().filter(Experiment::is_compose_file);
         // Seeds of whole services take long, and would hold back a table that already shows a failure.
         let all = compose_file.is_none();
         let request = SearchRequest {
@@ -79,7 +78,7 @@ impl ExploreJob {
             failures: dirs.experiments.clone(),
             keep_going: all,
             is_guided: !all,
-            ..SearchRequest::new(order.clone(), seeds)
+            ..SearchRequest::new(run_request.clone(), seeds)
         };
         // The page has a square for each seed, and follows the shrinking of the first failure.
         let first_failure = std::sync::OnceLock::new();
@@ -128,15 +127,15 @@ impl ExploreJob {
 
     /// Records the shrunk run, so that the web UI can open it at the violating event.
     fn record_failure(&self, job: &Job, workbench: &Workbench, failure: &Failure, dirs: &OutputDirs) {
-        let order = Order {
+        let run_request = RunRequest {
             seed: failure.seed,
             record: Some(dirs.runs.clone()),
-            ..Order::new(failure.file.display().to_string())
+            ..RunRequest::new(failure.file.display().to_string())
         };
-        let file = workbench.resolve(order).ok().and_then(|resolved| workbench.wait_for(resolved, job.cancel()));
+        let file = workbench.resolve(run_request).ok().and_then(|resolved| workbench.wait_for(resolved, job.cancel()));
         let violation = file.as_ref().and_then(|file| file.violations.first());
         let text = match (violation, failure.outcome) {
-            (Some(violation), _) => format!("{}: {}", label(&violation.property), violation.text),
+            (Some(violation), _) => format!("{}: {}", violation.property, violation.text),
             (None, Outcome::TimeLimit) => {
                 let why = failure.error.as_deref().unwrap_or("not every target was met");
                 format!("the time limit was reached: {why}")

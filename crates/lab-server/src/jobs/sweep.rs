@@ -45,7 +45,7 @@ impl SweepJob {
         let swept = self.sweep.summary(&runs, job.state() == super::State::Stopped);
         let mut body = serde_json::to_value(swept).unwrap_or_default();
         body["job"] = job.id().into();
-        body["values"] = json!(self.sweep.order.values);
+        body["values"] = json!(self.sweep.run_request.values);
         body["state"] = json!(job.state());
         body["error"] = json!(job.error());
         body["csv"] = format!("/api/sweeps/{}/csv", job.id()).into();

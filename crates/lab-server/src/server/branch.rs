@@ -18,7 +18,7 @@ use super::error::ApiError;
 use super::start;
 use super::state::{InspectedRun, event_id};
 use rumormill_experiment::{Problem, Values};
-use rumormill_run::{Change, Order};
+use rumormill_run::{Change, RunRequest};
 
 const FAULTS_MAX: usize = 100;
 
@@ -95,10 +95,10 @@ fn begin(lab: &Lab, id: &str, new: New) -> Result<String, ApiError> {
     }
     let (speed, record) = (new.speed.clone(), new.record.unwrap_or(true));
     let resolved = lab.workbench.branch(&inspected.file, at, &new.change()?)?;
-    let order = Order {
+    let run_request = RunRequest {
         speed: speed.as_deref().unwrap_or("1").parse()?,
         record: record.then(|| lab.manager.runs_dir().to_path_buf()),
-        ..resolved.order
+        ..resolved.run_request
     };
-    Ok(start::start_resolved(lab, rumormill_run::Resolved { order, ..resolved })?)
+    Ok(start::start_resolved(lab, rumormill_run::Resolved { run_request, ..resolved })?)
 }

@@ -132,7 +132,7 @@ impl From<DeleteError> for ApiError {
 impl From<LabStartError> for ApiError {
     fn from(error: LabStartError) -> Self {
         match error {
-            LabStartError::Order(problems) => problems.into(),
+            LabStartError::RunRequest(problems) => problems.into(),
             LabStartError::Full(full) => Self::conflict(full.to_string()).next("stop one first"),
             other => Self::conflict(other.to_string()),
         }

@@ -15,7 +15,7 @@ use super::{Lab, gallery};
 use crate::jobs::explore::{ExploreJob, OutputDirs, SEEDS_MAX};
 use crate::jobs::{Job, TooManyJobs, Work};
 use rumormill_experiment::{Problem, Problems, Values};
-use rumormill_run::Order;
+use rumormill_run::RunRequest;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -28,11 +28,11 @@ pub(super) struct NewExploration {
 }
 
 impl NewExploration {
-    fn order(&self) -> Result<Order, Problem> {
+    fn run_request(&self) -> Result<RunRequest, Problem> {
         seeds(self.seeds, SEEDS_MAX)?;
         let time_limit = self.time_limit_s.map(time_limit).transpose()?;
         let experiment = gallery::require_name(self.experiment.clone())?;
-        Ok(Order { values: self.values.clone(), time_limit, ..Order::new(experiment) })
+        Ok(RunRequest { values: self.values.clone(), time_limit, ..RunRequest::new(experiment) })
     }
 }
 
@@ -42,26 +42,26 @@ pub(super) async fn start(
     new: Result<Json<NewExploration>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let Json(new) = new?;
-    let order = new.order()?;
-    let job = lab.work(move |lab| begin(lab, new, order)).await??;
+    let run_request = new.run_request()?;
+    let job = lab.work(move |lab| begin(lab, new, run_request)).await??;
     Ok((StatusCode::CREATED, Json(json!({ "job": job.id(), "link": job.link() }))))
 }
 
-fn begin(lab: &Lab, new: NewExploration, mut order: Order) -> Result<Arc<Job>, ApiError> {
+fn begin(lab: &Lab, new: NewExploration, mut run_request: RunRequest) -> Result<Arc<Job>, ApiError> {
     // Pin the first combination of `explore` values, so that the web UI can rerun any seed with the job's values.
-    if let Ok(experiment) = lab.workbench.gallery.find(&order.experiment) {
-        order.values = experiment.variants(&order.values).into_iter().next().unwrap_or(order.values);
+    if let Ok(experiment) = lab.workbench.gallery.find(&run_request.experiment) {
+        run_request.values = experiment.variants(&run_request.values).into_iter().next().unwrap_or(run_request.values);
     }
-    let experiment = lab.workbench.resolve(order.clone()).map_err(|problems: Problems| ApiError::from(problems))?;
+    let experiment = lab.workbench.resolve(run_request.clone()).map_err(|problems: Problems| ApiError::from(problems))?;
     let experiments = lab.workbench.gallery.home().ok_or_else(|| {
         ApiError::conflict("this lab has no experiments folder in which to save a counterexample")
             .next("start it with --experiments DIR")
     })?;
     let dirs = OutputDirs { experiments: experiments.to_path_buf(), runs: lab.manager.runs_dir().to_path_buf() };
-    let work = Work::Explore(Box::new(ExploreJob::new(order.values.clone(), new.time_limit_s, new.seeds)));
+    let work = Work::Explore(Box::new(ExploreJob::new(run_request.values.clone(), new.time_limit_s, new.seeds)));
     let workbench = lab.workbench.clone();
     let run = move |job: &Job| match &job.work {
-        Work::Explore(exploring) => exploring.run(job, &workbench, &order, &dirs),
+        Work::Explore(exploring) => exploring.run(job, &workbench, &run_request, &dirs),
         Work::Sweep(_) => Ok(()),
     };
     Ok(lab.jobs.start(experiment.experiment.name, work, run)?)

@@ -15,7 +15,7 @@ use crate::view::groups::PEERS_SHOWN_MAX;
 use rumormill_experiment::{Entry, Problem, ProgramKind, Values};
 use rumormill_run::Registry;
 use rumormill_run::checks;
-use rumormill_run::{Mode, Order, Resolved};
+use rumormill_run::{Mode, RunRequest, Resolved};
 
 /// `GET /api/experiments`: all experiments, including broken ones with their errors.
 pub(super) async fn experiments(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {
@@ -91,8 +91,8 @@ pub(super) async fn check(
 ) -> Result<Json<Checked>, ApiError> {
     let Json(Form { experiment, values, r#as: mode }) = form?;
     let checked = lab.work(move |lab| {
-        let order = Order { values, mode, ..Order::new(require_name(experiment)?) };
-        Resolved::new(order, &lab.workbench.gallery, &lab.workbench.registry)
+        let run_request = RunRequest { values, mode, ..RunRequest::new(require_name(experiment)?) };
+        Resolved::new(run_request, &lab.workbench.gallery, &lab.workbench.registry)
     });
     Ok(Json(match checked.await? {
         Ok(resolved) => {
@@ -114,7 +114,7 @@ fn warnings(resolved: &Resolved, registry: &Registry) -> Vec<Warning> {
             "more than {PEERS_SHOWN_MAX} peers are shown in groups; recording and showing them slows the run"
         ),
     });
-    let notes = resolved.experiment.notes(&resolved.order.values);
+    let notes = resolved.experiment.notes(&resolved.run_request.values);
     let printed = notes.printed.into_iter().map(|line| format!("printed: {line}"));
     let messages = notes.warnings.into_iter().chain(registry.warnings_of(&resolved.experiment)).chain(printed);
     grouped.into_iter().chain(messages.map(|message| Warning { field: None, message })).collect()

@@ -49,7 +49,7 @@ use crate::jobs::Jobs;
 use crate::networks::{JoinError, Network, Networks};
 use crate::reporter::Reporter;
 use crate::run_manager::RunManager;
-use rumormill_run::{Order, Workbench};
+use rumormill_run::{RunRequest, Workbench};
 
 pub use services::{
     AnnounceError, Announcement, NamedService, RunningService, ServiceAddress, ServiceAddressError, ServiceKind,
@@ -250,9 +250,9 @@ impl Serving {
     ///
     /// # Errors
     /// Fails if the run request is invalid or too many runs are active.
-    pub async fn start(&self, order: Order) -> Result<String, LabStartError> {
+    pub async fn start(&self, run_request: RunRequest) -> Result<String, LabStartError> {
         let lab = Arc::clone(&self.lab);
-        let started = crate::blocking::run(move || start::start(&lab, order)).await;
+        let started = crate::blocking::run(move || start::start(&lab, run_request)).await;
         started.unwrap_or_else(|panic| Err(LabStartError::Panicked(panic.to_string())))
     }
 

@@ -20,7 +20,7 @@ use super::{Lab, gallery, start};
 use crate::run_manager::Found;
 use crate::view::RunLine;
 use rumormill_experiment::{Problem, Values};
-use rumormill_run::{Mode, Order, RunController, Speed};
+use rumormill_run::{Mode, RunRequest, RunController, Speed};
 
 /// `GET /api/runs`: all runs, live ones first.
 pub(super) async fn list(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {
@@ -50,19 +50,19 @@ pub(super) struct NewRun {
 }
 
 impl NewRun {
-    fn order(self, runs_dir: &FilePath) -> Result<Order, Problem> {
+    fn run_request(self, runs_dir: &FilePath) -> Result<RunRequest, Problem> {
         let time_limit = self.time_limit_s.map(|seconds| {
             let time_limit = Duration::try_from_secs_f64(seconds).ok().filter(|span| !span.is_zero());
             time_limit.ok_or_else(|| Problem::field("time-limit", format!("{seconds} s is not a valid time limit")))
         });
-        Ok(Order {
+        Ok(RunRequest {
             values: self.values,
             mode: self.r#as,
             speed: self.speed.as_deref().filter(|speed| *speed != "auto").unwrap_or("1").parse()?,
             record: self.record.unwrap_or(true).then(|| runs_dir.to_path_buf()),
             time_limit: time_limit.transpose()?,
             peers_per_process: self.peers_per_process.unwrap_or(0),
-            ..Order::new(gallery::require_name(self.experiment)?)
+            ..RunRequest::new(gallery::require_name(self.experiment)?)
         })
     }
 }
@@ -74,12 +74,12 @@ pub(super) async fn start(
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let Json(new) = new?;
     let is_auto = new.speed.as_deref() == Some("auto");
-    let (seed, order) = (new.seed, new.order(lab.manager.runs_dir())?);
+    let (seed, run_request) = (new.seed, new.run_request(lab.manager.runs_dir())?);
     let start = move |lab: &Lab| {
-        let seed = seed.or_else(|| lab.workbench.gallery.find(&order.experiment).ok()?.seed()).unwrap_or(order.seed);
-        let mut resolved = lab.workbench.resolve(Order { seed, ..order })?;
+        let seed = seed.or_else(|| lab.workbench.gallery.find(&run_request.experiment).ok()?.seed()).unwrap_or(run_request.seed);
+        let mut resolved = lab.workbench.resolve(RunRequest { seed, ..run_request })?;
         if is_auto {
-            resolved.order.speed = lab.workbench.watchable_speed(&resolved);
+            resolved.run_request.speed = lab.workbench.watchable_speed(&resolved);
         }
         start::start_resolved(lab, resolved)
     };

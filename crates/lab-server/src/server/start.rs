@@ -10,7 +10,7 @@ use super::observer::ViewObserver;
 use crate::run_manager::{LiveRun, TooManyRuns};
 use crate::view::{RunLine, State};
 use rumormill_experiment::Problems;
-use rumormill_run::{Order, Resolved, StartError};
+use rumormill_run::{RunRequest, Resolved, StartError};
 
 /// Why a lab could not start a run.
 #[derive(Debug, thiserror::Error)]
@@ -18,7 +18,7 @@ use rumormill_run::{Order, Resolved, StartError};
 pub enum LabStartError {
     /// The run request is invalid.
     #[error(transparent)]
-    Order(#[from] Problems),
+    RunRequest(#[from] Problems),
     /// The limit on concurrent runs is reached.
     #[error(transparent)]
     Full(#[from] RunsFull),
@@ -36,8 +36,8 @@ pub enum LabStartError {
 pub struct RunsFull(#[from] TooManyRuns);
 
 /// Starts a run and returns its ID. Blocks, so it must not be called on an async thread.
-pub(super) fn start(lab: &Lab, order: Order) -> Result<String, LabStartError> {
-    start_resolved(lab, lab.workbench.resolve(order)?)
+pub(super) fn start(lab: &Lab, run_request: RunRequest) -> Result<String, LabStartError> {
+    start_resolved(lab, lab.workbench.resolve(run_request)?)
 }
 
 /// Starts a run whose request is already resolved.

@@ -15,7 +15,7 @@ use super::{Lab, gallery};
 use crate::jobs::sweep::{POINTS_MAX, SweepJob};
 use crate::jobs::{Job, Work};
 use rumormill_experiment::{Problem, Values};
-use rumormill_run::{Mode, Order, RUNS_MAX, Sweep};
+use rumormill_run::{Mode, RunRequest, RUNS_MAX, Sweep};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -40,8 +40,8 @@ impl NewSweep {
         }
         let time_limit = self.time_limit_s.map(time_limit).transpose()?;
         let experiment = gallery::require_name(self.experiment)?;
-        let order = Order { values: self.values, mode: self.r#as, time_limit, ..Order::new(experiment) };
-        Ok(Sweep { order, parameter: self.parameter, points: self.points, seeds: self.seeds.0..=self.seeds.1 })
+        let run_request = RunRequest { values: self.values, mode: self.r#as, time_limit, ..RunRequest::new(experiment) };
+        Ok(Sweep { run_request, parameter: self.parameter, points: self.points, seeds: self.seeds.0..=self.seeds.1 })
     }
 }
 
@@ -62,7 +62,7 @@ fn begin(lab: &Lab, sweep: Sweep) -> Result<Arc<Job>, ApiError> {
         Work::Sweep(sweeping) => sweeping.run(job, &workbench),
         Work::Explore(_) => Ok(()),
     };
-    let experiment = sweep.order.experiment.clone();
+    let experiment = sweep.run_request.experiment.clone();
     Ok(lab.jobs.start(experiment, Work::Sweep(Box::new(SweepJob::new(sweep))), run)?)
 }
 

@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 use std::collections::VecDeque;
 
-use rumormill_core::property::label;
 use rumormill_core::trace::{Event, Kind};
 use serde::Serialize;
 
@@ -42,7 +41,7 @@ impl Filter {
     #[must_use]
     pub fn lets_through(&self, event: &Event) -> bool {
         let about = |peer| event.peer.0 == peer || event.other.is_some_and(|other| other.0 == peer);
-        let holds = |text: &str| [&*event.name, label(&event.name), &*event.text].iter().any(|it| contains(it, text));
+        let holds = |text: &str| [&*event.name, &*event.text].iter().any(|it| contains(it, text));
         self.kind.is_none_or(|kind| event.kind == kind)
             && self.peer.is_none_or(about)
             && self.text.as_deref().is_none_or(holds)
@@ -305,14 +304,6 @@ mod tests {
         assert_eq!((ids(&older), older.more), (vec![0, 2], false));
         let text = Filter { text: Some("LINE 7".into()), peer: Some(8), kind: None };
         assert_eq!(ids(&log.ask(&text, None, 100)), [7, 77]);
-    }
-
-    #[test]
-    fn log_filter_matches_a_violation_by_property_name_or_display_name() {
-        let mut event = Event::new(EventId(1), Instant::ZERO, PeerId(1), Kind::Violated);
-        event.name = "journals_differ".into();
-        let matches = |text: &str| Filter { text: Some(text.into()), ..Filter::default() }.lets_through(&event);
-        assert_eq!(["journals", "machine_safety", "eventual"].map(matches), [true, true, false]);
     }
 
     #[test]

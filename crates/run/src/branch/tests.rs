@@ -17,16 +17,16 @@ fn workbench() -> Workbench {
 }
 
 fn run(workbench: &Workbench, resolved: Resolved, folder: &TempDir) -> (RunFile, Vec<Event>) {
-    let order = Order { record: Some(folder.path().into()), ..resolved.order };
-    let file = workbench.start(Resolved { order, ..resolved }, Box::new(())).unwrap().wait();
+    let run_request = RunRequest { record: Some(folder.path().into()), ..resolved.run_request };
+    let file = workbench.start(Resolved { run_request, ..resolved }, Box::new(())).unwrap().wait();
     let events = Run::open(&file.name, folder.path()).unwrap().events().collect::<Result<_, _>>().unwrap();
     (file, events)
 }
 
 fn parent(workbench: &Workbench, folder: &TempDir) -> (RunFile, Vec<Event>) {
     let values = [("peers".to_string(), json!(10)), ("messages".to_string(), json!("2"))].into();
-    let order = Order { values, seed: 3, ..Order::new("flood-faults") };
-    run(workbench, workbench.resolve(order).unwrap(), folder)
+    let run_request = RunRequest { values, seed: 3, ..RunRequest::new("flood-faults") };
+    run(workbench, workbench.resolve(run_request).unwrap(), folder)
 }
 
 fn millis(millis: u64) -> Duration {
@@ -39,7 +39,7 @@ fn unchanged_branch_reproduces_parent_run() {
     let (file, events) = parent(&workbench, &folder);
     for (at, threads) in [(0, 1), (1_000, 1), (1_500, 2), (5_999, 1), (6_100, 2)] {
         let mut resolved = workbench.branch(&file, millis(at), &Change::default()).unwrap();
-        resolved.order.threads = threads;
+        resolved.run_request.threads = threads;
         let (branch, again) = run(&workbench, resolved, &folder);
         assert_eq!((&branch.digest, branch.outcome), (&file.digest, file.outcome), "{at} ms");
         assert_eq!(branch.parent, Some(Parent { run: file.name.clone(), at_s: at as f64 / 1e3 }));

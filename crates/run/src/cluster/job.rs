@@ -14,7 +14,7 @@ use super::bundle::{self, Bundle};
 use super::containers::Containers;
 use super::images::Images;
 use super::problem;
-use crate::{Mode, Order, Sweep, Workbench};
+use crate::{Mode, RunRequest, Sweep, Workbench};
 
 /// The maximum number of shards, chosen to fit Slurm's default job array limit.
 pub const SHARDS_MAX: u32 = 1_000;
@@ -78,12 +78,12 @@ impl Workbench {
     ///
     /// # Errors
     /// When the request is invalid, by the same rules as for a local run.
-    pub fn job(&self, order: &Order, seeds: RangeInclusive<u64>, work: Work) -> Result<Job, Problems> {
-        let experiment = self.gallery.find(&order.experiment)?;
-        let Order { values, mode, check, time_limit, peers_per_process, .. } = order.clone();
+    pub fn job(&self, run_request: &RunRequest, seeds: RangeInclusive<u64>, work: Work) -> Result<Job, Problems> {
+        let experiment = self.gallery.find(&run_request.experiment)?;
+        let RunRequest { values, mode, check, time_limit, peers_per_process, .. } = run_request.clone();
         let mut job = Job {
             build: rumormill_net::cluster::build().map_err(problem)?.into(),
-            experiment: order.experiment.clone(),
+            experiment: run_request.experiment.clone(),
             file: bundle::file_of(&experiment),
             fingerprint: String::new(),
             python: interpreter_of(&experiment),
@@ -99,9 +99,9 @@ impl Workbench {
             work,
             shards: 1,
         };
-        match job.sweep(order.clone()) {
+        match job.sweep(run_request.clone()) {
             Some(sweep) => drop(self.check_sweep(&sweep)?),
-            None => drop(self.prepare_search(&job.search_request(order.clone()))?),
+            None => drop(self.prepare_search(&job.search_request(run_request.clone()))?),
         }
         job.images = Containers::of(&experiment).map_err(problem)?.images;
         job.fingerprint = job.fingerprint_of(&experiment)?;
@@ -115,7 +115,7 @@ impl Workbench {
 
     /// Builds the job's run request for this machine. Uses the first experiment that matches the job's fingerprint,
     /// trying the name that the user gave, then the original path, then the unpacked bundle `copy`.
-    pub(super) fn order_of(&self, job: &Job, copy: Option<&Path>, may_use_original: bool) -> Result<Order, Problems> {
+    pub(super) fn order_of(&self, job: &Job, copy: Option<&Path>, may_use_original: bool) -> Result<RunRequest, Problems> {
         let ours = rumormill_net::cluster::build().map_err(problem)?;
         if job.build != ours {
             let message = format!("the job is of a different build ({}) than this program ({ours})", job.build);
@@ -129,7 +129,7 @@ impl Workbench {
             if let Ok(experiment) = gallery.find(&name)
                 && job.fingerprint_of(&experiment).is_ok_and(|fingerprint| fingerprint == job.fingerprint)
             {
-                return Ok(job.order(name));
+                return Ok(job.run_request(name));
             }
         }
         let message = format!("the experiment {} is missing, or has changed since the job began", job.experiment);
@@ -223,14 +223,14 @@ impl Job {
         Ok(())
     }
 
-    pub(super) fn order(&self, experiment: String) -> Order {
+    pub(super) fn run_request(&self, experiment: String) -> RunRequest {
         let Self { values, mode, check, time_limit, peers_per_process, .. } = self.clone();
-        Order { values, mode, check, time_limit, peers_per_process, ..Order::new(experiment) }
+        RunRequest { values, mode, check, time_limit, peers_per_process, ..RunRequest::new(experiment) }
     }
 
-    pub(super) fn sweep(&self, order: Order) -> Option<Sweep> {
+    pub(super) fn sweep(&self, run_request: RunRequest) -> Option<Sweep> {
         let Work::Sweep { parameter, points } = self.work.clone() else { return None };
-        Some(Sweep { order, parameter, points, seeds: self.seeds.clone() })
+        Some(Sweep { run_request, parameter, points, seeds: self.seeds.clone() })
     }
 
     /// Returns every combination of parameter values that the job runs.

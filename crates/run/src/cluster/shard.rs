@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::code::Code;
 use super::{Job, Work, problem};
-use crate::{Found, Order, RunOfSweep, SearchRequest, Step, Sweep, Workbench};
+use crate::{Found, RunRequest, RunOfSweep, SearchRequest, Step, Sweep, Workbench};
 
 /// The extension of a shard's file.
 pub const EXTENSION: &str = "shard";
@@ -272,18 +272,18 @@ impl Workbench {
         if !(1..=job.shards).contains(&number) {
             return Err(problem(format!("the job has shards 1 to {}, and no shard {number}", job.shards)));
         }
-        let order = self.order_of(job, copy, false)?;
+        let run_request = self.order_of(job, copy, false)?;
         let code = match copy {
             // All copies come from one bundle, so their code cannot differ.
             Some(_) => Code::default(),
-            None => Code::of(&self.for_job(job).gallery.find(&order.experiment)?).map_err(problem)?,
+            None => Code::of(&self.for_job(job).gallery.find(&run_request.experiment)?).map_err(problem)?,
         };
-        let payload = if let Some(sweep) = job.sweep(order.clone()) {
+        let payload = if let Some(sweep) = job.sweep(run_request.clone()) {
             let stride = (number as usize - 1, job.shards as usize);
             let runs = self.sweep_strided(&sweep, stride, threads, &|_| progress(), cancel)?;
             Payload::Sweep(runs.into_iter().map(StoredRun::from).collect())
         } else {
-            let prepared = self.prepare_search(&SearchRequest { threads, ..job.search_request(order) })?;
+            let prepared = self.prepare_search(&SearchRequest { threads, ..job.search_request(run_request) })?;
             let search = prepared.search()?.watch(|_| progress(), cancel);
             let part = match job.seeds_of(number) {
                 Some(seeds) => search.run_part(seeds),
@@ -327,12 +327,12 @@ impl Workbench {
                 Payload::Sweep(stored) => runs.extend(stored.into_iter().map(RunOfSweep::from)),
             }
         }
-        if let Some(sweep) = job.sweep(job.order(job.experiment.clone())) {
+        if let Some(sweep) = job.sweep(job.run_request(job.experiment.clone())) {
             runs.sort_by_key(|run| (run.point, run.seed));
             return Ok(Merged::Swept(Box::new(sweep), runs));
         }
-        let order = self.order_of(&job, copy, true)?;
-        let request = SearchRequest { failures: failures.into(), time_budget, ..job.search_request(order) };
+        let run_request = self.order_of(&job, copy, true)?;
+        let request = SearchRequest { failures: failures.into(), time_budget, ..job.search_request(run_request) };
         let prepared = self.for_job(&job).prepare_search(&request)?;
         let findings = prepared.watched_search(&progress, cancel)?.merge(parts);
         Ok(Merged::Found(Box::new(prepared.conclude(findings)?)))
@@ -341,8 +341,8 @@ impl Workbench {
 
 impl Job {
     /// Returns the request for this job's whole search, of which each shard runs some seeds.
-    pub(super) fn search_request(&self, order: Order) -> SearchRequest {
-        let request = SearchRequest::new(order, self.seeds.clone());
+    pub(super) fn search_request(&self, run_request: RunRequest) -> SearchRequest {
+        let request = SearchRequest::new(run_request, self.seeds.clone());
         match self.work {
             Work::Explore { is_guided, all, time_budget } => {
                 SearchRequest { is_guided, keep_going: all, time_budget, ..request }

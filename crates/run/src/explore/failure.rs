@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 use rumormill_core::Outcome;
 use rumormill_core::explanation::{Explanation, Names, SCREEN_LINES, WIDTH};
-use rumormill_core::property::label;
 use rumormill_sim::search::{Counterexample, Tally};
 use rumormill_trace::Violation;
 use serde::Serialize;
@@ -118,7 +117,7 @@ fn when_violated(violation: &Violation, remark: &str) -> String {
         Some(_) => format!("{:.3} s", violation.at_s),
         None => "the end".into(),
     };
-    format!("At {time}{remark}, {} was violated", label(&violation.property))
+    format!("At {time}{remark}, {} was violated", violation.property)
 }
 
 /// Returns the host that is most worth a look: that of the violation, or else that of the first essential event, or

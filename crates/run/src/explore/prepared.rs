@@ -7,15 +7,15 @@ use std::time::{Duration, Instant};
 
 use rumormill_experiment::{Experiment, Problem, Problems, ProgramKind};
 use rumormill_sim::Settings;
-use rumormill_sim::search::{Case, Counterexample, Opening, Search, Subject};
+use rumormill_sim::search::{Case, Counterexample, TablePlan, Search, Subject};
 
 use super::SearchRequest;
 use super::progress::Unshrunk;
 use crate::found_by::FoundBy;
-use crate::order::{check_mode, complete_plan, is_exception};
+use crate::run_request::{check_mode, complete_plan, is_exception};
 use crate::saved::{Run, ending_of, save};
 use crate::variants::Variants;
-use crate::{Mode, Order, Resolved, Runnable, Services, Workbench};
+use crate::{Mode, RunRequest, Resolved, Runnable, Services, Workbench};
 
 /// The name of the table's row that has no fault.
 pub(super) const NO_FAULT: &str = "none";
@@ -31,7 +31,7 @@ pub(crate) struct Prepared {
     /// The names of the properties to check.
     pub(super) checked: Vec<String>,
     /// For a Compose file: the rows of its table, which are runs with one fault each that precede the seeds.
-    pub(crate) opening: Opening,
+    pub(crate) table_plan: TablePlan,
     /// See [`Found::basis`](crate::Found::basis).
     pub(super) basis: Vec<String>,
     /// The callback for messages to the user during the search.
@@ -44,25 +44,25 @@ impl Workbench {
     /// Validates a request. Every search starts here, whether it runs whole, as a shard or as a verification.
     pub(crate) fn prepare_search(&self, request: &SearchRequest) -> Result<Prepared, Problems> {
         let began = Instant::now();
-        let variants = self.variants(&request.order)?;
+        let variants = self.variants(&request.run_request)?;
         Ok(Prepared { began, ..Prepared::new(self, request, variants)? })
     }
 
     /// Resolves the run for each valid combination of the experiment's `explore` values. Fails if none is valid.
-    fn variants(&self, order: &Order) -> Result<Variants, Problems> {
-        if order.mode != Mode::Sim {
+    fn variants(&self, run_request: &RunRequest) -> Result<Variants, Problems> {
+        if run_request.mode != Mode::Sim {
             return Err(Problem::field("as", "only simulations can be explored").into());
         }
-        let experiment = self.gallery.find(&order.experiment)?;
-        check_mode(&experiment, order)?;
+        let experiment = self.gallery.find(&run_request.experiment)?;
+        check_mode(&experiment, run_request)?;
         let protocol = self.registry.protocol_of(&experiment)?;
-        let check = checks_of_search(&experiment, order);
+        let check = checks_of_search(&experiment, run_request);
 
         let mut valid = Vec::new();
         let mut first_error = None;
-        for values in experiment.variants(&order.values) {
-            let order = Order { values, threads: 1, check: check.clone(), ..order.clone() };
-            match Resolved::with_protocol(experiment.clone(), None, order, &self.registry, &*protocol) {
+        for values in experiment.variants(&run_request.values) {
+            let run_request = RunRequest { values, threads: 1, check: check.clone(), ..run_request.clone() };
+            match Resolved::with_protocol(experiment.clone(), None, run_request, &self.registry, &*protocol) {
                 Ok(resolved) => valid.push(resolved),
                 Err(problems) => first_error = first_error.or(Some(problems)),
             }
@@ -75,14 +75,14 @@ impl Workbench {
 }
 
 /// Returns the checks of a search: the user's list, or else the file's `explore_check` with the user's exceptions.
-fn checks_of_search(experiment: &Experiment, order: &Order) -> Option<Vec<String>> {
-    if let Some(chosen) = &order.check
+fn checks_of_search(experiment: &Experiment, run_request: &RunRequest) -> Option<Vec<String>> {
+    if let Some(chosen) = &run_request.check
         && !is_exception(chosen)
     {
         return Some(chosen.clone());
     }
-    let Some(mut check) = experiment.explore_check() else { return order.check.clone() };
-    if let Some(exceptions) = &order.check {
+    let Some(mut check) = experiment.explore_check() else { return run_request.check.clone() };
+    if let Some(exceptions) = &run_request.check {
         check.extend_from_slice(exceptions);
     }
     Some(check)
@@ -92,7 +92,7 @@ impl Prepared {
     /// Prepares a search of these variants of the request's experiment.
     pub(crate) fn new(workbench: &Workbench, request: &SearchRequest, variants: Variants) -> Result<Self, Problems> {
         let began = Instant::now();
-        let found_by = FoundBy::new(&request.order, &workbench.gallery);
+        let found_by = FoundBy::new(&request.run_request, &workbench.gallery);
         let first_seed = *request.seeds.start();
         let first = variants.of_seed(first_seed);
         let protocol = workbench.protocol_of(&first.experiment)?;
@@ -103,12 +103,12 @@ impl Prepared {
             Services::default()
         };
 
-        let mut opening = Opening { rows: Vec::new(), shares_time: services.has_harness };
+        let mut table_plan = TablePlan { rows: Vec::new(), shares_time: services.has_harness };
         for (round, fault) in services.rows {
-            let mut order = Order { seed: first_seed, ..first.order.clone() };
-            order.values.insert("fault".into(), fault.clone().into());
-            let row = Resolved::with_protocol(first.experiment.clone(), None, order, &workbench.registry, &*protocol)?;
-            opening.rows.push((round, fault, row.settings()));
+            let mut run_request = RunRequest { seed: first_seed, ..first.run_request.clone() };
+            run_request.values.insert("fault".into(), fault.clone().into());
+            let row = Resolved::with_protocol(first.experiment.clone(), None, run_request, &workbench.registry, &*protocol)?;
+            table_plan.rows.push((round, fault, row.settings()));
             variants.add(row);
         }
         Ok(Self {
@@ -118,7 +118,7 @@ impl Prepared {
             variants,
             protocol,
             checked,
-            opening,
+            table_plan,
             basis: services.basis,
             note: workbench.registry.note,
             unshrunk: Mutex::default(),
@@ -131,7 +131,7 @@ impl Prepared {
         let mut search =
             Search::of(self.subject()?, request.seeds.clone(), |seed| self.variants.of_seed(seed).settings())
                 .with_period(self.variants.count())
-                .opening_with(self.opening.clone())
+                .with_table_plan(self.table_plan.clone())
                 .threads(request.threads)
                 .all_seeds(request.keep_going)
                 .guided(request.is_guided)
@@ -186,7 +186,7 @@ impl Prepared {
 
     /// Returns the fault of the table's row that has these settings, or `None` for the settings of a seed.
     pub(super) fn row_of(&self, settings: &Settings) -> Option<String> {
-        let (_, fault, _) = self.opening.rows.iter().find(|(.., row)| row.parameters == settings.parameters)?;
+        let (_, fault, _) = self.table_plan.rows.iter().find(|(.., row)| row.parameters == settings.parameters)?;
         Some(fault.clone())
     }
 

@@ -97,14 +97,14 @@ fn explore(bug: &str, check: &str) -> Found {
     let peer = PeerCommand { binary: "/nonexistent".into(), args: Vec::new() };
     let registry = Registry::new().opaque_protocol::<Greeter>("greeter");
     let workbench = Workbench { gallery: Gallery::new(), registry, peer };
-    let order = Order::new(file.to_str().unwrap());
-    let request = SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(order, 5..=7) };
+    let run_request = RunRequest::new(file.to_str().unwrap());
+    let request = SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(run_request, 5..=7) };
     let cancel = AtomicBool::new(false);
     let found = workbench.search(&request, |_| {}, &cancel).unwrap();
     assert_eq!(found.unsaved, None);
     if let Some(failure) = &found.failure {
-        let order = Order { seed: failure.seed, ..Order::new(failure.file.to_str().unwrap()) };
-        let again = workbench.wait_for(workbench.resolve(order).unwrap(), &cancel).unwrap();
+        let run_request = RunRequest { seed: failure.seed, ..RunRequest::new(failure.file.to_str().unwrap()) };
+        let again = workbench.wait_for(workbench.resolve(run_request).unwrap(), &cancel).unwrap();
         assert_eq!((again.outcome, again.violations.first()), (Some(failure.outcome), failure.violation.as_ref()));
     }
     found

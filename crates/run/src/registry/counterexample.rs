@@ -37,7 +37,7 @@ struct NamedProtocol {
 
 impl Workbench {
     /// If `name` is the path of an experiment, a Python protocol or a saved counterexample, adds it to the gallery.
-    /// Opening such a file can execute a program, so `name` must come from the user.
+    /// TablePlan such a file can execute a program, so `name` must come from the user.
     ///
     /// # Errors
     /// When a counterexample is invalid, or its protocol cannot be found or started.

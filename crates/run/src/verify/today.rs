@@ -12,9 +12,9 @@ use serde_json::Value;
 use super::{Task, Verified};
 use crate::explore::Prepared;
 use crate::found_by::FoundBy;
-use crate::order::{complete_plan, is_exception};
+use crate::run_request::{complete_plan, is_exception};
 use crate::registry::{INHERITED, MUTANT};
-use crate::{Order, Resolved, SearchRequest, Workbench};
+use crate::{RunRequest, Resolved, SearchRequest, Workbench};
 
 /// Whether the experiment that found a failure still exists.
 pub(super) fn exists(found_by: &FoundBy, gallery: &Gallery) -> bool {
@@ -47,8 +47,8 @@ impl Workbench {
             Ok(current) => current,
             Err(problem) => return doubt_or_error(unset, problem.into()),
         };
-        let order = order_of(task, found_by, &found_by.values, &current);
-        let request = SearchRequest { threads: task.order.threads, keep_going: true, ..SearchRequest::new(order, 1..=1) };
+        let run_request = order_of(task, found_by, &found_by.values, &current);
+        let request = SearchRequest { threads: task.run_request.threads, keep_going: true, ..SearchRequest::new(run_request, 1..=1) };
         let mut prepared = match workbench.prepare_search(&request) {
             Ok(prepared) => prepared,
             Err(problems) => return doubt_or_error(unset, problems),
@@ -74,7 +74,7 @@ impl Workbench {
 
         let search = prepared.search()?;
         let verification = search.verify(task.case.as_ref(), settings.as_ref(), task.goal);
-        let mut verification = verification.map_err(|why| Problem::new(why).in_file(&task.order.experiment))?;
+        let mut verification = verification.map_err(|why| Problem::new(why).in_file(&task.run_request.experiment))?;
         if weakened.is_some() {
             verification.search_passed = false;
         }
@@ -100,10 +100,10 @@ impl Workbench {
     }
 
     /// Returns the saved run with the current experiment's parameters, or `None` if its faults no longer fit the peers.
-    fn saved_run(&self, task: &Task<'_>, order: Order, current: Experiment, prepared: &Prepared) -> Option<Resolved> {
+    fn saved_run(&self, task: &Task<'_>, run_request: RunRequest, current: Experiment, prepared: &Prepared) -> Option<Resolved> {
         let protocol = &*prepared.protocol;
         let mut saved = task.failure.resolve(&Values::new()).ok()?;
-        let mut run = Resolved::with_protocol(current, None, order, &self.registry, protocol).ok()?;
+        let mut run = Resolved::with_protocol(current, None, run_request, &self.registry, protocol).ok()?;
         if run.setup.peers != saved.peers || !hosts_keep_places(task.failure.program().as_ref(), protocol.program()) {
             return None;
         }
@@ -111,7 +111,7 @@ impl Workbench {
         run.setup.plan = saved.plan;
         run.setup.topology = saved.topology;
         run.setup.stop = saved.stop;
-        if let Some(time_limit) = task.order.time_limit {
+        if let Some(time_limit) = task.run_request.time_limit {
             run.setup.stop.time_limit = time_limit;
         }
         protocol.check_settings(&run.settings()).ok()?;
@@ -128,16 +128,16 @@ fn doubt_or_error(doubt: Option<String>, error: Problems) -> Result<Verified, Pr
 }
 
 /// Returns the request of the search that found the failure, with these values and then the user's options on top.
-fn order_of(task: &Task<'_>, found_by: &FoundBy, values: &Values, current: &Experiment) -> Order {
+fn order_of(task: &Task<'_>, found_by: &FoundBy, values: &Values, current: &Experiment) -> RunRequest {
     let mut values = values.clone();
     values.retain(|name, _| current.parameter(name).is_some());
-    values.extend(task.order.values.clone());
-    let check = match (found_by.check.clone(), task.order.check.clone()) {
+    values.extend(task.run_request.values.clone());
+    let check = match (found_by.check.clone(), task.run_request.check.clone()) {
         (Some(saved), Some(given)) if is_exception(&given) => Some([saved, given].concat()),
         (saved, given) => given.or(saved),
     };
-    let time_limit = task.order.time_limit.or(found_by.time_limit);
-    Order { values, check, time_limit, seed: task.order.seed, ..Order::new(&found_by.experiment) }
+    let time_limit = task.run_request.time_limit.or(found_by.time_limit);
+    RunRequest { values, check, time_limit, seed: task.run_request.seed, ..RunRequest::new(&found_by.experiment) }
 }
 
 fn host_names(program: Option<&Program>) -> Vec<String> {
@@ -178,7 +178,7 @@ fn with_current_host_names(fault: &str, saved: Option<&Program>, current: Option
 fn keep_related_rows(prepared: &mut Prepared, fault: &str) {
     let mut services = host_names(prepared.protocol.program());
     services.retain(|service| hits(fault, service));
-    prepared.opening.rows.retain(|(round, other, _)| match round {
+    prepared.table_plan.rows.retain(|(round, other, _)| match round {
         Round::Calm => !fault.is_empty(),
         Round::Pairs => services.len() > 1 && services.iter().all(|service| hits(other, service)),
         _ => services.iter().any(|service| hits(other, service)),

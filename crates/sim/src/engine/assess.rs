@@ -6,7 +6,7 @@ use rumormill_check::general;
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::plan::{Fault, FaultKind};
-use rumormill_core::property::{Evidence, label};
+use rumormill_core::property::{Evidence, };
 use rumormill_core::time::nanos;
 
 use super::{Control, Engine};
@@ -99,7 +99,7 @@ impl Witnessed {
         }
         self.late_fault = self.late_fault.or_else(|| late_fault(&run.settings, run.shards[0].director.is_some()));
         if let Some((name, why)) = run.shards[0].monitor.as_ref().and_then(|monitor| monitor.undecided.first()) {
-            let name = label(name);
+            let name = name;
             let seed = run.settings.seed;
             self.undecided.get_or_insert_with(|| format!("{name} is undecided in a run of seed {seed}: {why}"));
         }

@@ -5,7 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use rumormill_core::plan::words::span;
-use rumormill_core::property::labels;
+use rumormill_core::property::listed;
 use serde::{Deserialize, Serialize};
 
 /// The maximum number of distinct operation kinds. Further kinds count as `other`.
@@ -146,7 +146,7 @@ impl Activity {
         if self.sampled.is_empty() {
             return None;
         }
-        let names = labels(&Vec::from_iter(self.sampled.iter().map(String::as_str)));
+        let names = listed(&Vec::from_iter(self.sampled.iter().map(String::as_str)));
         Some(format!("{names} after every step (sampled above {} peers)", crate::EXACT_PEERS))
     }
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use rumormill_core::property::labels;
+use rumormill_core::property::listed;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::Activity;
@@ -66,7 +66,7 @@ impl Summary {
     pub fn exercised(&self) -> String {
         let mut text = String::new();
         if !self.vacuous.is_empty() {
-            text += &format!("not checked, for lack of evidence: {}\n", labels(&self.vacuous));
+            text += &format!("not checked, for lack of evidence: {}\n", listed(&self.vacuous));
         }
         if self.abandoned > 0 {
             text += &format!("not checked, for having too many events: {} branches\n", self.abandoned);
@@ -111,7 +111,7 @@ impl fmt::Display for Summary {
             f,
             "{seeds} seeds{branches} passed: {dropped} of {sent} messages dropped, {crashes} crashes, \
              {faults_applied} of {faults_planned} planned faults applied; properties checked: {}\n{}",
-            labels(properties),
+            listed(properties),
             self.exercised()
         )?;
         if let Some(races) = self.hidden_races {

@@ -4,7 +4,7 @@
 //! Such an execution must reach a final state once faults end and timers are free.
 
 use rumormill_core::Rng;
-use rumormill_core::property::labels;
+use rumormill_core::property::listed;
 
 use super::space::{Edge, Id, Item, OWN, Space, Stop, TIMERS, index, owner};
 use super::successors::{PEERS, Step, Successors, lock, sum};
@@ -84,7 +84,7 @@ impl Unsettled {
         let lost = if space.model.is_lossy { " and the loss of the messages in flight" } else { "" };
         let (property, end) = match self {
             Self::Violation(id) if let Item::Violation(name, why) = &space.items[index(id)] => {
-                (name.to_string(), format!("violates {} beyond the budgets: {why}", labels(&[name])))
+                (name.to_string(), format!("violates {} beyond the budgets: {why}", listed(&[name])))
             }
             _ => (space.model.eventual().join(", "), format!("reaches no final state in {SETTLING_STEPS} steps")),
         };

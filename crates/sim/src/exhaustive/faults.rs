@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rumormill_core::plan::{Churn, Conditions, DiskFate, Fault, FaultKind, Intercept, Plan};
-use rumormill_core::property::labels;
+use rumormill_core::property::listed;
 
 use super::Extent;
 use super::model::Model;
@@ -104,7 +104,7 @@ pub(super) fn covered(model: &Model<'_>, completed: &[Extent], held: &[String]) 
     if lossless.is_empty() {
         names.extend(["loss".into(), "partition".into()]);
     } else if lossless.len() < held.len() {
-        names.extend(["loss", "partition"].map(|name| format!("{name} (not for {})", labels(&lossless))));
+        names.extend(["loss", "partition"].map(|name| format!("{name} (not for {})", listed(&lossless))));
     }
     let others = [("crash", Need::Crashes), ("duplicate", Need::Duplicates), ("clock", Need::NoClocks)];
     names.extend(others.into_iter().filter(|(_, need)| need.is_met(1, model, completed)).map(|(name, _)| name.into()));
@@ -126,7 +126,7 @@ pub(super) fn left_out(model: &Model<'_>, completed: &[Extent]) -> Vec<String> {
         names.extend(spared.map(|peer| format!("crash of peer {peer}")));
     }
     if !model.eventual().is_empty() {
-        names.extend(lasting(model).into_iter().map(|name| format!("{name} (for {})", labels(&model.eventual()))));
+        names.extend(lasting(model).into_iter().map(|name| format!("{name} (for {})", listed(&model.eventual()))));
     }
     names.into_iter().collect()
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rumormill_core::coverage::Probe;
-use rumormill_core::property::{Gap, Rule, labels};
+use rumormill_core::property::{Gap, Rule, listed};
 use serde::{Deserialize, Serialize};
 
 use super::space::Space;
@@ -177,7 +177,7 @@ impl Verdict {
              leave a peer waiting for ever, and search seeds for a run that shows it"
                 .into()
         } else if !own.is_empty() {
-            format!("{} could not be checked; select the other properties, and search seeds for the rest", labels(&own))
+            format!("{} could not be checked; select the other properties, and search seeds for the rest", listed(&own))
         } else if self.held.is_empty() {
             "no property was checked".into()
         } else if is_idle && !allowed.contains(&Gap::Idle) {

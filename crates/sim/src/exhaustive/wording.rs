@@ -3,7 +3,7 @@
 use std::fmt;
 
 use rumormill_core::explanation::SCREEN_LINES;
-use rumormill_core::property::{label, labels};
+use rumormill_core::property::{listed};
 
 use super::{Counterpath, Extent, Verdict};
 
@@ -37,7 +37,7 @@ impl Verdict {
     fn violation_lines(&self, Counterpath { property, text, steps }: &Counterpath, extent: &Extent) -> Vec<String> {
         let budgets = extent.budgets;
         let states = counted(extent.states, "state");
-        let mut lines = vec![format!("{} is violated: {text}", label(property))];
+        let mut lines = vec![format!("{} is violated: {text}", property)];
         lines.push(if self.is_found_by_cross_check {
             format!("The {states} within {budgets} did not show this, but the search that cross-checks them did.\n")
         } else {
@@ -72,7 +72,7 @@ impl Verdict {
             true => format!("proved for {peers}"),
             false => format!("no violation in {} of {peers}", counted(states, "state")),
         };
-        vec![format!("{claim}: {}", labels(&self.held)), format!("faults covered: {}", self.covered.join(", "))]
+        vec![format!("{claim}: {}", listed(&self.held)), format!("faults covered: {}", self.covered.join(", "))]
     }
 
     fn table(&self) -> Vec<String> {
@@ -121,7 +121,7 @@ impl Verdict {
             let states = counted(*states, "state");
             lines.push(format!("{title}: {budgets}, which {limit} ended at depth {depth}, after {states}"));
         }
-        lines.extend(self.unchecked.iter().map(|(name, why)| format!("not checked: {}, because {why}", label(name))));
+        lines.extend(self.unchecked.iter().map(|(name, why)| format!("not checked: {}, because {why}", name)));
         if let Some(Counterpath { text, steps, .. }) = &self.unsettled {
             lines.push(format!("does not settle: {text}"));
             lines.extend(numbered(&[&["all peers start".into()], &steps[..]].concat()));

@@ -6,7 +6,6 @@ use rumormill_core::Outcome;
 use rumormill_core::explanation::{Change, Names, Step};
 use rumormill_core::facts::quotation::without_output;
 use rumormill_core::facts::{FileChange, Symptom};
-use rumormill_core::property::label;
 use serde_json::{Map, Value};
 
 use super::details::VIEW_PREFIX;
@@ -61,7 +60,7 @@ pub(super) fn headline(report: &Report, names: &Names, system: &str) -> String {
         return format!("{system} stopped answering, and never recovered");
     }
     if first_line.is_empty() {
-        return format!("{} does not hold", label(&violation.property));
+        return format!("{} does not hold", violation.property);
     }
     if peer == 0 || first_line.contains(&names.of(peer)) || first_line.contains(&format!("peer {peer}")) {
         return first_line.into();

@@ -24,7 +24,7 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, deadline: &Deadline<'
         }
     }
     // A table that has run on its own has had each kind of fault, whichever faults the seeds have drawn.
-    if merged.has_table_with_faults() && !search.opening.shares_time {
+    if merged.has_table_with_faults() && !search.table_plan.shares_time {
         merged.witnessed.faults.clear();
     }
     merged.list_properties(&search.subject);
@@ -120,7 +120,7 @@ impl Merged {
             return Some(endless_runs);
         }
         if let Some(table) = &self.table
-            && let Some(untried_rows) = search.opening.gap_of(table)
+            && let Some(untried_rows) = search.table_plan.gap_of(table)
             && !search.is_cancelled()
         {
             return Some(untried_rows);

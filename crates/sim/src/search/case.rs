@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::plan::Plan;
-use rumormill_core::property::Property;
+use rumormill_core::property::{Property, rename_stored};
 use rumormill_core::{Parameters, Topology, Value};
 use serde::{Deserialize, Serialize};
 
@@ -115,12 +115,13 @@ impl Case {
 
         let text = text.trim_start_matches('\u{feff}');
         let wrong = |error| format!("{error}; pass a .json file that a search saved");
-        match serde_json::from_str(text).map_err(wrong)? {
-            Version { format: FORMAT } => serde_json::from_str(text).map_err(wrong),
-            Version { format } => {
-                Err(format!("it has format {format}, and this version reads {FORMAT}; upgrade Rumormill"))
-            }
+        let Version { format } = serde_json::from_str(text).map_err(wrong)?;
+        if format != FORMAT {
+            return Err(format!("it has format {format}, and this version reads {FORMAT}; upgrade Rumormill"));
         }
+        let mut case: Self = serde_json::from_str(text).map_err(wrong)?;
+        rename_stored(case.version.as_deref(), case.unchecked.iter_mut().chain(&mut case.property));
+        Ok(case)
     }
 
     /// Returns the settings of the run.

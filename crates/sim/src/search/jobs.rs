@@ -238,7 +238,7 @@ impl Worker<'_> {
     }
 
     fn run_row(&self, index: usize, output: &mut JobOutput) -> Result<(), String> {
-        let rows = &self.search.opening.rows;
+        let rows = &self.search.table_plan.rows;
         let (_, fault, settings) = &rows[index];
         let mut run = self.search.subject.start(settings, Purpose::Search)?;
         run.shards[0].activity = Some(Box::default());

@@ -5,7 +5,6 @@ use std::time::Duration;
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::explanation::Names;
 use rumormill_core::facts::{ExitStatus, Place, Refusal, Symptom};
-use rumormill_core::property::label;
 use serde::{Deserialize, Serialize};
 
 use super::Subject;
@@ -123,7 +122,7 @@ impl Cause {
     #[doc(hidden)]
     #[must_use]
     pub fn former_name(&self) -> String {
-        let cause = label(&self.cause);
+        let cause = &self.cause;
         let Some(mut location) = self.location.as_deref() else { return cause.into() };
         // An absolute path differs between machines, so only its last component counts.
         if location.starts_with('/')
@@ -264,7 +263,7 @@ pub(crate) fn unrepeated(reason: &str) -> String {
 /// See [`Cause::name`].
 fn name_of(cause: &str, place: &Place) -> String {
     let place = place.name();
-    if place.is_empty() { label(cause).into() } else { format!("{}/{place}", label(cause)) }
+    if place.is_empty() { cause.into() } else { format!("{}/{place}", cause) }
 }
 
 fn name_of_status(status: ExitStatus) -> Option<String> {

@@ -35,7 +35,7 @@ pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>, time_budget: 
 
     let mut executor = Executor::new();
     let mut results = Results::default();
-    if is_first_part && !search.opening.rows.is_empty() {
+    if is_first_part && !search.table_plan.rows.is_empty() {
         let outputs = run_rows(search, &executor, &mut planner, time_budget);
         results.add_table(search, outputs);
     }
@@ -76,7 +76,7 @@ fn run_rows(
     planner: &mut Planner,
     time_budget: Option<Duration>,
 ) -> Vec<JobOutput> {
-    let divisor = if search.opening.shares_time { 2 } else { 1 };
+    let divisor = if search.table_plan.shares_time { 2 } else { 1 };
     let is_over = deadline(search, time_budget.map(|budget| budget / divisor));
     let worker = Worker { search, is_over: &is_over };
     let mut outputs: Vec<JobOutput> = Vec::new();
@@ -91,7 +91,7 @@ fn run_rows(
             break;
         }
         let mut jobs = Vec::new();
-        for (index, (round_of_row, ..)) in search.opening.rows.iter().enumerate() {
+        for (index, (round_of_row, ..)) in search.table_plan.rows.iter().enumerate() {
             if *round_of_row == round {
                 jobs.push(Job::Row { seed: *search.seeds.start(), index });
             }
@@ -157,7 +157,7 @@ impl Results {
             }
             self.add(output);
         }
-        let table = Table::of(&search.opening, *search.seeds.start(), &rows);
+        let table = Table::of(&search.table_plan, *search.seeds.start(), &rows);
         (search.progress)(Progress::Table(&table));
         self.table = Some(table);
     }

@@ -12,7 +12,7 @@ use rumormill_core::dynamic::{self, Config, Dynamic, Timer};
 use rumormill_core::explanation::Names;
 use rumormill_core::facts::Complaint;
 use rumormill_core::key::Key;
-use rumormill_core::property::{Property, Rule, label, select};
+use rumormill_core::property::{Property, Rule, select};
 use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Value};
 
@@ -531,7 +531,7 @@ pub(crate) fn guarded<T>(run: impl FnOnce() -> Result<T, String>) -> Result<T, S
 pub(crate) fn violations(report: &Report, names: &Names) -> String {
     let lines = report.violations.iter().map(|violation| {
         let peer = if violation.peer == 0 { String::new() } else { format!(" on {}", names.of(violation.peer)) };
-        let property = label(&violation.property);
+        let property = &violation.property;
         let text = names.in_violation(&violation.text);
         format!("property {property} was violated at {:?}{peer}: {text}", report.virtual_time)
     });

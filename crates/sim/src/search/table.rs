@@ -99,14 +99,14 @@ pub enum Round {
 
 /// The plan of a [`Table`]: the rows with which a search opens, before it runs its seeds.
 #[derive(Clone, Debug, Default)]
-pub struct Opening {
+pub struct TablePlan {
     /// The round, the text of the fault and the settings of each row.
     pub rows: Vec<(Round, String, Settings)>,
     /// Whether the rows leave half of the time budget to the seeds. They do if the services have a test harness.
     pub shares_time: bool,
 }
 
-impl Opening {
+impl TablePlan {
     /// Returns why a search with this table is inconclusive, if it is. Services without a harness pass only once each
     /// has had each fault.
     pub(crate) fn gap_of(&self, table: &Table) -> Option<Inconclusive> {
@@ -126,7 +126,7 @@ impl Opening {
 /// The result of one row, before the columns of all rows are known.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Observation {
-    /// The row's index in [`Opening::rows`].
+    /// The row's index in [`TablePlan::rows`].
     index: usize,
     /// The cells, by the number of their host and the name of their column.
     cells: BTreeMap<(u32, String), Cell>,
@@ -212,11 +212,11 @@ impl Judge {
 
 impl Table {
     /// Lays out the rows that have run, with a column for each service that any of them has seen.
-    pub(crate) fn of(opening: &Opening, seed: u64, observed: &[Observation]) -> Self {
+    pub(crate) fn of(table_plan: &TablePlan, seed: u64, observed: &[Observation]) -> Self {
         let columns: BTreeSet<_> = observed.iter().flat_map(|row| row.cells.keys()).collect();
         let services = columns.iter().map(|(_, name)| name.clone()).collect();
         let mut table = Self { seed, services, ..Self::default() };
-        for (index, (_, fault, _)) in opening.rows.iter().enumerate() {
+        for (index, (_, fault, _)) in table_plan.rows.iter().enumerate() {
             let Some(row) = observed.iter().find(|row| row.index == index) else {
                 table.untried.push(fault.clone());
                 continue;
@@ -240,7 +240,7 @@ fn only_pairs_can_be_missing_from_a_pass_without_a_harness() {
     let rows = Vec::from(rows.map(|(round, fault)| (round, fault.to_string(), Settings::new(1, 2))));
     let has_gap = |untried: &str, shares_time| {
         let table = Table { untried: vec![untried.into()], ..Table::default() };
-        Opening { rows: rows.clone(), shares_time }.gap_of(&table).is_some()
+        TablePlan { rows: rows.clone(), shares_time }.gap_of(&table).is_some()
     };
     assert_eq!([has_gap("single", false), has_gap("pair", false), has_gap("single", true)], [true, false, false]);
 }

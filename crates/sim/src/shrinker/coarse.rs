@@ -10,7 +10,7 @@ use rumormill_core::plan::{Fault, Plan, Timed};
 
 use super::Shrinker;
 use super::entries::{has_command, is_removable};
-use crate::search::gravity::Gravity;
+use crate::search::severity::Severity;
 use crate::search::liveness::without_faults;
 
 /// Delta debugging alone is enough for a plan with at most this many faults and calls.
@@ -88,7 +88,7 @@ impl Shrinker<'_> {
 /// Whether an entry is a call or a slight disturbance of timing. A run has hundreds of those.
 fn is_background(timed: &Timed) -> bool {
     is_removable(timed)
-        && (matches!(timed.fault, Fault::Request { .. }) || Gravity::of(&timed.fault) == Gravity::Jitter)
+        && (matches!(timed.fault, Fault::Request { .. }) || Severity::of(&timed.fault) == Severity::Jitter)
 }
 
 fn cut_background_after(plan: &mut Plan, time: Duration) {

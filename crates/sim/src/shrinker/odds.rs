@@ -14,7 +14,7 @@ use rumormill_core::plan::Fault;
 use super::Shrinker;
 use super::entries::is_removable;
 use crate::recoveries::remove_redundant_recoveries;
-use crate::search::gravity::Gravity;
+use crate::search::severity::Severity;
 use crate::{Settings, calls};
 
 /// The first guess of the reproduction rate.
@@ -51,8 +51,8 @@ enum Class {
     Calls(String),
     /// Partitions and lost messages. A nemesis makes them as often as crashes, but few failures need both.
     Network,
-    /// The other faults of one gravity.
-    Faults(Gravity),
+    /// The other faults of one severity.
+    Faults(Severity),
 }
 
 impl Class {
@@ -66,7 +66,7 @@ impl Class {
             | Fault::Conditions(_)
             | Fault::Intercept { .. }
             | Fault::DropInFlight => Self::Network,
-            _ => Self::Faults(Gravity::of(fault)),
+            _ => Self::Faults(Severity::of(fault)),
         }
     }
 
@@ -82,11 +82,11 @@ impl Class {
     fn prior(&self, size: u32) -> f64 {
         let expected_needed = match self {
             Self::Cited => return NEEDED,
-            Self::Reads | Self::Faults(Gravity::Jitter) => 0.3,
+            Self::Reads | Self::Faults(Severity::Jitter) => 0.3,
             Self::Calls(_) => 0.5,
             Self::Network => 0.7,
-            Self::Faults(Gravity::Damage) => 1.0,
-            Self::Faults(Gravity::Outage) => 2.0,
+            Self::Faults(Severity::Damage) => 1.0,
+            Self::Faults(Severity::Outage) => 2.0,
         };
         (expected_needed / f64::from(size)).min(PRIOR_MAX)
     }

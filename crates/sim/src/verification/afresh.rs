@@ -6,7 +6,6 @@
 use std::sync::OnceLock;
 
 use rumormill_check::workload::RECOVERS;
-use rumormill_core::property::label;
 
 use crate::search::part::Failed;
 use crate::search::{Case, Findings, Gap, Part, Progress, Search, Subject, rounds};
@@ -150,7 +149,7 @@ fn missing_evidence(case: Option<&Case>, findings: &Findings) -> Option<String> 
     if let Some(property) = case.and_then(Case::property)
         && !summary.properties.contains(&property)
     {
-        return Some(format!("no run of a new search gave {} anything to check", label(property)));
+        return Some(format!("no run of a new search gave {} anything to check", property));
     }
     if let Some(origin) = case.and_then(Case::origin)
         && let Some(lost) = origin.lost_assertion(&summary.assertions)

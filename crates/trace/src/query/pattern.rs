@@ -11,7 +11,6 @@
 use std::fmt;
 use std::time::Duration;
 
-use rumormill_core::property::label;
 use rumormill_core::trace::Kind;
 
 use crate::batch::EventRef;
@@ -110,14 +109,13 @@ impl Pattern {
 }
 
 impl Part {
-    /// Whether the event matches. The label of a violated property also matches.
+    /// Whether the event matches.
     pub(super) fn matches(&self, event: &EventRef<'_>) -> bool {
         let is = |peer: u64, wanted: u32| peer == u64::from(wanted);
-        let is_label = |name: &str| event.kind == Kind::Violated && label(event.name) == name;
         self.kind.is_none_or(|kind| event.kind == kind)
             && self.peer.is_none_or(|peer| is(event.peer.0, peer))
             && self.other.is_none_or(|peer| event.other.is_some_and(|other| is(other.0, peer)))
-            && self.name.as_deref().is_none_or(|name| event.name == name || is_label(name))
+            && self.name.as_deref().is_none_or(|name| event.name == name)
             && self.texts.iter().all(|text| has(event, text))
     }
 }

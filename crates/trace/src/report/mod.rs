@@ -14,7 +14,7 @@ use std::fmt::{self, Display};
 
 use rumormill_core::Outcome;
 use rumormill_core::explanation::Names;
-use rumormill_core::property::labels;
+use rumormill_core::property::listed;
 use rumormill_core::trace::{Kind, LABEL};
 
 use crate::batch::{Batch, EventRef};
@@ -182,7 +182,7 @@ impl Page<'_> {
             ("Peak memory", file.peak_memory_bytes.map(bytes)),
             ("Commit", file.build.commit.clone()),
             ("Digest", file.digest.clone()),
-            ("Properties checked", (!file.checks.is_empty()).then(|| labels(&file.checks))),
+            ("Properties checked", (!file.checks.is_empty()).then(|| listed(&file.checks))),
         ];
         facts.extend(optional.into_iter().filter_map(|(name, value)| Some((name, value?))));
         writeln!(f, "<dl>")?;

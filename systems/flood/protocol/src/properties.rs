@@ -27,7 +27,7 @@ pub(super) fn properties() -> Vec<Property<Flood>> {
                 !peer.config.signed || contents == peer.state.held.len()
             },
         ),
-        Property::<Flood>::eventually_each("everyone_has_all", "every peer that is up has all messages", |peer| {
+        Property::<Flood>::eventually_each("eventual_delivery", "every peer that is up has all messages", |peer| {
             let (held, total) = (peer.state.held.len(), peer.config.total);
             if held >= total { Ok(()) } else { Err(format!("it has {held} of {total} messages")) }
         }),

@@ -333,7 +333,7 @@ fn log_replication_is_safe_and_live_under_faults() {
 
 /// Returns the first of 100 seeds that exposes the bug, and its safety violation.
 fn find_violation(bug: &str) -> (u64, Violation) {
-    let is_safety_violation = |violation: &Violation| violation.property != "everyone_has_all";
+    let is_safety_violation = |violation: &Violation| violation.property != "eventual_delivery";
     let result = |seed| Adversary::new(seed, bug).run().violations.into_iter().find(is_safety_violation);
     (0..100).find_map(|seed| Some((seed, result(seed)?))).unwrap_or_else(|| panic!("no seed shows {bug}"))
 }

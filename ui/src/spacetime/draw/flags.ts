@@ -2,7 +2,6 @@
 
 import type { LogLine } from "../../api/types";
 import { nameAndText } from "../../text/format";
-import { propertyLabel } from "../../text/property-label";
 import { AXIS_PX, type Frame, top, xOf } from "../geometry";
 import { flags } from "../landmarks";
 import { type DrawOptions, faded, SMALL_FONT, truncate } from "./options";
@@ -79,7 +78,7 @@ function placed(g: CanvasRenderingContext2D, frame: Frame, options: DrawOptions)
 function labelOf({ kind, name, text }: LogLine, options: DrawOptions): string {
   const named = options.withNames?.(text) ?? text;
   if (kind !== "violated") return named || name;
-  return nameAndText(propertyLabel(name), named, ": ");
+  return nameAndText(name, named, ": ");
 }
 
 /** Draws a fault's triangle, the same symbol as on the timeline. */

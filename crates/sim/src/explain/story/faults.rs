@@ -10,7 +10,7 @@ use crate::explain::details::Details;
 use crate::explain::journal::{Input, Step};
 use crate::explain::wording;
 use crate::recoveries::{is_input, is_recovery};
-use crate::search::gravity::Gravity;
+use crate::search::severity::Severity;
 
 /// The maximum number of faults that are told.
 const FAULTS_MAX: usize = 6;
@@ -35,7 +35,7 @@ impl<'a> Story<'a> {
 
         faults.sort_by_key(|FaultStep { step, fault }| {
             let is_mild = matches!(fault, Fault::Link { .. } | Fault::Conditions(_) | Fault::Intercept { .. });
-            (!key_faults.contains(&step.id), is_mild, Gravity::of(fault), step.time.abs_diff(focus))
+            (!key_faults.contains(&step.id), is_mild, Severity::of(fault), step.time.abs_diff(focus))
         });
         self.omit(faults.len().saturating_sub(FAULTS_MAX), "fault");
         faults.truncate(FAULTS_MAX);

@@ -128,7 +128,7 @@ fn a_number_in_a_search_matches_whole_peer_numbers_in_related_events() {
 }
 
 #[test]
-fn violation_search_accepts_property_name_or_label() {
+fn a_stored_violation_is_found_by_the_current_name_of_its_property() {
     let named = |count, kind| {
         let mut event = Event::new(EventId::new(1, count), Instant::from_nanos(count), PeerId(1), kind);
         event.name = "journals_differ".into();
@@ -136,6 +136,6 @@ fn violation_search_accepts_property_name_or_label() {
     };
     let (_runs, run, _) = recorded(&[named(1, Kind::Note), named(2, Kind::Violated)], 1);
     let found = |search: &str| ids(&run.search(&SearchQuery::new(Pattern::parse(search).unwrap()))).len();
-    assert_eq!((found("violated journals_differ"), found("violated state_machine_safety")), (1, 1));
+    assert_eq!((found("violated journals_differ"), found("violated state_machine_safety")), (0, 1));
     assert_eq!(found("note state_machine_safety"), 0);
 }

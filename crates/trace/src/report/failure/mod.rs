@@ -9,7 +9,6 @@ mod views;
 use std::fmt::{self, Display};
 
 use rumormill_core::explanation::{Explanation as Story, Names};
-use rumormill_core::property::label;
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Outcome};
 
@@ -152,7 +151,7 @@ fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Opt
 
 fn heading(f: &mut fmt::Formatter<'_>, violation: &Violation, evidence: &Evidence) -> fmt::Result {
     let Violation { property, at_s, peer, .. } = violation;
-    let (name, verb) = if property.is_empty() { ("The run", "failed") } else { (label(property), "violated") };
+    let (name, verb) = if property.is_empty() { ("The run", "failed") } else { (property.as_str(), "violated") };
     let peer = if *peer == 0 { String::new() } else { format!(" at {}", xml(&evidence.names.of(*peer))) };
     let when = witness_end(violation, evidence).map_or("", |_| ", when the history was checked");
     writeln!(f, "<h2><span class=\"violated\">◆ {}</span> {verb} at {}{peer}{when}</h2>", xml(name), seconds(*at_s))

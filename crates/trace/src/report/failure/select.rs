@@ -5,6 +5,7 @@ mod linearization;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
+use rumormill_core::property::current_name;
 use rumormill_core::Instant;
 use rumormill_core::explanation::{Names, named_peers};
 use rumormill_core::facts::Citations;
@@ -78,7 +79,7 @@ impl Evidence {
             let operation = Operations::id_of(&event);
             let is_named = named.contains(&event.peer.0);
             match event.kind {
-                Kind::Violated if event.name == violation.property => {
+                Kind::Violated if event.name == current_name(&violation.property) => {
                     evidence.focus = Some(event);
                     break;
                 }

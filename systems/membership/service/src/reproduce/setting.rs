@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rumormill_run::Order;
+use rumormill_run::RunRequest;
 
 use super::tally::Tally;
 
@@ -32,9 +32,9 @@ impl Setting {
     }
 
     /// Returns the run request and the sink that collects its results.
-    pub(super) fn ordered(&self) -> (Order, Tally) {
-        let mut order = Order::new("swim");
-        let mut set = |name: &str, value: serde_json::Value| _ = order.values.insert(name.into(), value);
+    pub(super) fn ordered(&self) -> (RunRequest, Tally) {
+        let mut run_request = RunRequest::new("swim");
+        let mut set = |name: &str, value: serde_json::Value| _ = run_request.values.insert(name.into(), value);
         set("peers", self.peers.into());
         set("crashes", self.crashes.into());
         set("cycles", self.cycles.into());
@@ -43,9 +43,9 @@ impl Setting {
         set("lha_probe", self.lha_probe.into());
         set("lha_suspicion", self.lha_suspicion.into());
         set("buddy", self.buddy.into());
-        order.seed += self.run;
+        run_request.seed += self.run;
         let span = Duration::from_millis(60_000 + 14_300 * u64::from(self.crashes) + 32_000 * u64::from(self.cycles));
-        order.time_limit = Some(span);
-        (order, Tally::new(SLOW, span))
+        run_request.time_limit = Some(span);
+        (run_request, Tally::new(SLOW, span))
     }
 }

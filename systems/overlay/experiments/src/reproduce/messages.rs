@@ -7,7 +7,7 @@ use rumormill_core::trace::{Event, Kind, Sink};
 use rumormill_core::{Instant, PeerId};
 use rumormill_experiment::Experiment;
 use rumormill_overlay_protocol::overlay::wiring::Metric;
-use rumormill_run::Order;
+use rumormill_run::RunRequest;
 
 use super::policies::{BASELINES, PolicyKind, settled};
 use super::{Halt, Session, Table, compared, mean, networks, row};
@@ -46,9 +46,9 @@ impl Tally {
     }
 }
 
-fn order(peers: u32, policy: &str) -> (Order, Tally) {
-    let mut order = Order::new("overlay");
-    let mut set = |name: &str, value: serde_json::Value| _ = order.values.insert(name.into(), value);
+fn run_request(peers: u32, policy: &str) -> (RunRequest, Tally) {
+    let mut run_request = RunRequest::new("overlay");
+    let mut set = |name: &str, value: serde_json::Value| _ = run_request.values.insert(name.into(), value);
     set("peers", peers.into());
     set("policy", policy.into());
     set("epsilon", 0.into());
@@ -58,15 +58,15 @@ fn order(peers: u32, policy: &str) -> (Order, Tally) {
     set("epoch", "60s".into());
     set("heartbeat_every", "20s".into());
     set("response_timeout", "3s".into());
-    (order, Tally::default())
+    (run_request, Tally::default())
 }
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     let experiment = Experiment::read("overlay", EXPERIMENT, None).map_err(|problem| Halt::Broken(anyhow!(problem)))?;
     let policies = [PolicyKind::Best, BASELINES[0], BASELINES[1], BASELINES[2]];
     let names = ["best-response", "random", "regular", "closest"];
-    let sizes = PAPER.map(|(peers, _)| order(peers, "best-response"));
-    let orders = names.into_iter().map(|name| order(50, name)).chain(sizes).collect();
+    let sizes = PAPER.map(|(peers, _)| run_request(peers, "best-response"));
+    let orders = names.into_iter().map(|name| run_request(50, name)).chain(sizes).collect();
     let tallies = session.measure(&experiment, orders)?;
 
     let mut cost = compared("The protocol: mean path delay in ms, compared with the game without messages", "links");

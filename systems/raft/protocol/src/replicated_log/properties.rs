@@ -26,7 +26,7 @@ pub(super) fn properties() -> Vec<Property<ReplicatedLog>> {
             leader_completeness,
         ),
         Property::stateful(
-            "journals_differ",
+            "state_machine_safety",
             "two peers have applied different entries up to the same index",
             state_machine_safety,
         ),
@@ -36,14 +36,14 @@ pub(super) fn properties() -> Vec<Property<ReplicatedLog>> {
             by_peer: true,
             seen: BTreeMap::new(),
         }),
-        Property::on_trace("committed_for_good", "at most one entry is ever committed at a log index", || OncePer {
+        Property::on_trace("one_entry_per_index", "at most one entry is ever committed at a log index", || OncePer {
             name: "Committed",
             key: "index: ",
             by_peer: false,
             seen: BTreeMap::new(),
         }),
         Property::<ReplicatedLog>::eventually_each(
-            "everyone_has_all",
+            "eventual_delivery",
             "every peer that is up has every entry",
             |peer| {
                 let (lines, total) = (peer.state.state_machine.lines, peer.config.total);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rumormill_run::Order;
+use rumormill_run::RunRequest;
 
 use super::tally::Tally;
 
@@ -55,12 +55,12 @@ impl Setting {
     }
 
     /// Returns the run request and an empty tally, which starts counting after startup and the first election.
-    pub(super) fn ordered(&self) -> (Order, Tally) {
+    pub(super) fn ordered(&self) -> (RunRequest, Tally) {
         let begin = MIN_WARM_UP.max(self.gossip_every * 2);
         let millis = |span: Duration| format!("{}ms", span.as_millis());
         let calls = (CALLS_MAX / (self.clients * self.front_ends)).min(CALLS_OF_CLIENT_MAX);
-        let mut order = Order::new("lazy-replication");
-        let mut set = |name: &str, value: serde_json::Value| _ = order.values.insert(name.into(), value);
+        let mut run_request = RunRequest::new("lazy-replication");
+        let mut set = |name: &str, value: serde_json::Value| _ = run_request.values.insert(name.into(), value);
         set("peers", (self.replicas + self.front_ends).into());
         set("replicas", self.replicas.into());
         set("clients", self.clients.into());
@@ -73,8 +73,8 @@ impl Setting {
         if let Some(after) = self.gossip_after {
             set("gossip_after", after.into());
         }
-        order.time_limit = Some(begin + self.span);
-        (order, Tally::new(self.replicas.into(), !self.is_ordered(), begin, self.span))
+        run_request.time_limit = Some(begin + self.span);
+        (run_request, Tally::new(self.replicas.into(), !self.is_ordered(), begin, self.span))
     }
 
     /// Returns whether the run has forced or immediate calls, which the primary must order.

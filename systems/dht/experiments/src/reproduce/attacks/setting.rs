@@ -1,6 +1,6 @@
 //! The parameters of one run with attackers, and their conversion to a run request.
 
-use rumormill_run::Order;
+use rumormill_run::RunRequest;
 use serde_json::Value;
 
 use super::tally::Tally;
@@ -35,8 +35,8 @@ impl Setting {
         }
     }
 
-    pub(super) fn order_and_tally(&self) -> (Order, Tally) {
-        let mut order = Order::new("attacks");
+    pub(super) fn order_and_tally(&self) -> (RunRequest, Tally) {
+        let mut run_request = RunRequest::new("attacks");
         let quorum = self.copies / 2 + 1;
         let values: [(&str, Value); 10] = [
             ("peers", self.peers.into()),
@@ -50,8 +50,8 @@ impl Setting {
             ("write_quorum", quorum.into()),
             ("rate_limit", self.rate_limit.into()),
         ];
-        order.values.extend(values.map(|(name, value)| (name.to_string(), value)));
+        run_request.values.extend(values.map(|(name, value)| (name.to_string(), value)));
         let honest = self.peers - (f64::from(self.peers) * self.share) as u32;
-        (order, Tally::new(self.peers, honest))
+        (run_request, Tally::new(self.peers, honest))
     }
 }

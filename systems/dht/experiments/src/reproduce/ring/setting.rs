@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rumormill_run::Order;
+use rumormill_run::RunRequest;
 use serde_json::Value;
 
 use super::tally::Tally;
@@ -33,16 +33,16 @@ impl Setting {
         self
     }
 
-    pub(super) fn order_and_tally(&self) -> (Order, Tally) {
-        let mut order = Order::new("ring");
-        order.values.insert("peers".into(), self.peers.into());
-        order.values.extend(self.values.iter().map(|(name, value)| ((*name).into(), value.clone())));
-        order.seed += self.run;
-        order.time_limit = Some(Duration::from_secs(self.seconds));
+    pub(super) fn order_and_tally(&self) -> (RunRequest, Tally) {
+        let mut run_request = RunRequest::new("ring");
+        run_request.values.insert("peers".into(), self.peers.into());
+        run_request.values.extend(self.values.iter().map(|(name, value)| ((*name).into(), value.clone())));
+        run_request.seed += self.run;
+        run_request.time_limit = Some(Duration::from_secs(self.seconds));
         let value = |wanted| self.values.iter().find(|(name, _)| *name == wanted).map(|(_, value)| value);
         let liars = value("liars").and_then(Value::as_f64).unwrap_or_default();
         let is_kademlia = value("overlay").and_then(Value::as_str) == Some("kademlia");
         let honest = self.peers - (f64::from(self.peers) * liars) as u32;
-        (order, Tally::new(is_kademlia, honest, honest < self.peers))
+        (run_request, Tally::new(is_kademlia, honest, honest < self.peers))
     }
 }

@@ -1,6 +1,6 @@
 //! The parameters of one swarm run, and its minimum distribution time.
 
-use rumormill_run::Order;
+use rumormill_run::RunRequest;
 
 use super::tally::Tally;
 
@@ -24,14 +24,14 @@ pub(super) fn all(quick: bool) -> Vec<Setting> {
 }
 
 impl Setting {
-    pub(super) fn order_and_tally(&self) -> (Order, Tally) {
-        let mut order = Order::new("swarm");
-        let mut set = |name: &str, value: u64| _ = order.values.insert(name.into(), value.into());
+    pub(super) fn order_and_tally(&self) -> (RunRequest, Tally) {
+        let mut run_request = RunRequest::new("swarm");
+        let mut set = |name: &str, value: u64| _ = run_request.values.insert(name.into(), value.into());
         set("peers", u64::from(self.downloaders) + 1);
         set("kib", self.mib << 10);
         set("source", self.source);
         set("upload", self.upload);
-        (order, Tally::default())
+        (run_request, Tally::default())
     }
 
     /// Returns the total bytes that the downloaders receive.

@@ -7,7 +7,7 @@ use rumormill_core::plan::{Fault, SiteKind, Strike};
 
 /// The severity of a fault: how much it takes from a host. The most severe comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Gravity {
+pub(crate) enum Severity {
     /// The host loses data that it has written and synced.
     Damage,
     /// The host loses its memory, its links or its disk's space, or all its threads stop for a while.
@@ -16,7 +16,7 @@ pub(crate) enum Gravity {
     Jitter,
 }
 
-impl Gravity {
+impl Severity {
     pub(crate) fn of(fault: &Fault) -> Self {
         match fault {
             Fault::Strike { strike: Strike::Fail | Strike::FlipBit(_) | Strike::Truncate(_), .. } => Self::Damage,

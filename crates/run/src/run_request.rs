@@ -16,9 +16,8 @@ use crate::checks;
 use rumormill_experiment::{Experiment, Gallery, Problem, Problems, ProgramKind, Setup, Values};
 
 /// A run request: the experiment to run and the user's settings for it.
-#[doc(alias = "RunRequest")]
 #[derive(Clone, Debug)]
-pub struct Order {
+pub struct RunRequest {
     /// Name of an experiment, or a path to a `.star` or `.py` file.
     pub experiment: String,
     /// Parameter values. Other parameters keep their defaults.
@@ -44,7 +43,7 @@ pub struct Order {
     pub branch: Option<Branched>,
 }
 
-impl Order {
+impl RunRequest {
     /// Returns a request to simulate this experiment with its defaults: seed 1, one thread, full speed, no recording.
     #[must_use]
     pub fn new(experiment: impl Into<String>) -> Self {
@@ -105,7 +104,7 @@ impl std::str::FromStr for Speed {
 #[derive(Clone, Debug)]
 pub struct Resolved {
     /// The request.
-    pub order: Order,
+    pub run_request: RunRequest,
     /// The parsed experiment.
     pub experiment: Experiment,
     /// The experiment's resolved parameters, topology and plan.
@@ -117,30 +116,30 @@ impl Resolved {
     ///
     /// # Errors
     /// All problems with the request, each with its field.
-    pub fn new(order: Order, gallery: &Gallery, registry: &Registry) -> Result<Self, Problems> {
-        let experiment = gallery.find(&order.experiment)?;
-        let saved = gallery.saved(&order.experiment).map(|(_, setup)| setup);
-        Self::validate(experiment, saved, order, registry)
+    pub fn new(run_request: RunRequest, gallery: &Gallery, registry: &Registry) -> Result<Self, Problems> {
+        let experiment = gallery.find(&run_request.experiment)?;
+        let saved = gallery.saved(&run_request.experiment).map(|(_, setup)| setup);
+        Self::validate(experiment, saved, run_request, registry)
     }
 
     /// Validates a request to run an experiment that is already loaded, and fills in its defaults.
     ///
     /// # Errors
     /// All problems with the request, each with its field.
-    pub fn of(experiment: Experiment, order: Order, registry: &Registry) -> Result<Self, Problems> {
-        Self::validate(experiment, None, order, registry)
+    pub fn of(experiment: Experiment, run_request: RunRequest, registry: &Registry) -> Result<Self, Problems> {
+        Self::validate(experiment, None, run_request, registry)
     }
 
     /// Validates a run request. If the experiment was generated from a counterexample, `saved` is that run's setup.
     fn validate(
         experiment: Experiment,
         saved: Option<&Setup>,
-        order: Order,
+        run_request: RunRequest,
         registry: &Registry,
     ) -> Result<Self, Problems> {
-        check_mode(&experiment, &order)?;
+        check_mode(&experiment, &run_request)?;
         let protocol = registry.protocol_of(&experiment)?;
-        Self::with_protocol(experiment, saved, order, registry, &*protocol)
+        Self::with_protocol(experiment, saved, run_request, registry, &*protocol)
     }
 
     /// Validates a run request whose protocol is already loaded. Loading a program takes long, so the variants of a
@@ -148,32 +147,32 @@ impl Resolved {
     pub(super) fn with_protocol(
         experiment: Experiment,
         saved: Option<&Setup>,
-        mut order: Order,
+        mut run_request: RunRequest,
         registry: &Registry,
         protocol: &dyn Runnable,
     ) -> Result<Self, Problems> {
-        let mut setup = resolve_values(&experiment, &mut order, protocol)?;
+        let mut setup = resolve_values(&experiment, &mut run_request, protocol)?;
         if let Some(saved) = saved {
-            adopt_saved_run(&mut setup, saved, &order.values);
+            adopt_saved_run(&mut setup, saved, &run_request.values);
         }
-        if let Some(time_limit) = order.time_limit {
+        if let Some(time_limit) = run_request.time_limit {
             if time_limit.is_zero() {
                 return Err(Problem::field("time-limit", "must be longer than 0").into());
             }
             setup.stop.time_limit = time_limit;
         }
         complete_plan(&mut setup.plan, &experiment, protocol);
-        if let Some(check) = &mut order.check
+        if let Some(check) = &mut run_request.check
             && is_exception(check)
         {
             check.splice(..0, experiment.check.clone());
         }
-        if excludes_recovery(order.check.as_ref().unwrap_or(&experiment.check)) {
+        if excludes_recovery(run_request.check.as_ref().unwrap_or(&experiment.check)) {
             setup.plan.allow(&[Gap::NoRecovery]);
         }
         check_plan(&setup.plan, protocol)?;
 
-        let resolved = Self { order, experiment, setup };
+        let resolved = Self { run_request, experiment, setup };
         resolved.check_runnable(registry, protocol)?;
         Ok(resolved)
     }
@@ -188,7 +187,7 @@ impl Resolved {
         protocol.check(&self.setup.parameters).map_err(|error| parameter_problem(&error))?;
         match self.checks(&protocol.properties()) {
             Ok(_) => {}
-            Err(problem) if self.order.check.is_some() => return Err(problem.into()),
+            Err(problem) if self.run_request.check.is_some() => return Err(problem.into()),
             Err(problem) => return Err(problem.in_file(self.experiment.file()).into()),
         }
         if let Err(error) = protocol.check_settings(&self.settings()) {
@@ -200,12 +199,12 @@ impl Resolved {
     /// Returns the simulator settings for this run.
     #[must_use]
     pub fn settings(&self) -> rumormill_sim::Settings {
-        let Self { order, setup, .. } = self;
-        let mut settings = rumormill_sim::Settings::new(order.seed, setup.peers);
+        let Self { run_request, setup, .. } = self;
+        let mut settings = rumormill_sim::Settings::new(run_request.seed, setup.peers);
         settings.topology = setup.topology;
         settings.plan = setup.plan.clone();
         settings.parameters = setup.parameters.clone();
-        settings.threads = order.threads;
+        settings.threads = run_request.threads;
         settings.time_limit = setup.stop.time_limit;
         settings.stop = if setup.stop.targets_met { StopRule::TargetsMet } else { StopRule::TimeLimit };
         settings
@@ -213,31 +212,31 @@ impl Resolved {
 
     /// Returns the names of the properties that this run checks. Fails if a requested property is not in `known`.
     pub(super) fn checks(&self, known: &[PropertyLine]) -> Result<Vec<String>, Problem> {
-        checks::resolve(self.order.check.as_ref().unwrap_or(&self.experiment.check), known)
+        checks::resolve(self.run_request.check.as_ref().unwrap_or(&self.experiment.check), known)
     }
 
     /// Returns the initial contents of the run file.
     #[must_use]
     pub fn run_file(&self) -> RunFile {
-        let Self { order, experiment, setup } = self;
+        let Self { run_request, experiment, setup } = self;
         RunFile {
             experiment: experiment.name.clone(),
             title: experiment.title.clone(),
             protocol: experiment.protocol.clone(),
             community: experiment.protocol.clone(),
-            values: order.values.iter().map(|(name, value)| (name.clone(), value.clone())).collect(),
+            values: run_request.values.iter().map(|(name, value)| (name.clone(), value.clone())).collect(),
             parameters: setup.parameters.clone(),
-            seed: order.seed,
-            mode: order.mode.into(),
-            threads: order.threads,
+            seed: run_request.seed,
+            mode: run_request.mode.into(),
+            threads: run_request.threads,
             peers: setup.peers,
             topology: setup.topology,
             plan: setup.plan.clone(),
             time_limit_s: Some(setup.stop.time_limit.as_secs_f64()),
             stop: if setup.stop.targets_met { "targets-met" } else { "time-limit" }.into(),
             source: experiment.source_without_secrets(),
-            parent: order.branch.as_ref().map(|branch| branch.parent.clone()),
-            by_hand: order.branch.as_ref().map_or(0, |branch| branch.by_hand),
+            parent: run_request.branch.as_ref().map(|branch| branch.parent.clone()),
+            by_hand: run_request.branch.as_ref().map_or(0, |branch| branch.by_hand),
             ..RunFile::default()
         }
     }
@@ -245,24 +244,24 @@ impl Resolved {
 
 /// Completes the request's values with the defaults that depend on the seed or on the protocol, and resolves the
 /// experiment with them.
-fn resolve_values(experiment: &Experiment, order: &mut Order, protocol: &dyn Runnable) -> Result<Setup, Problems> {
-    let typed = std::mem::take(&mut order.values);
-    order.values = experiment.with_seeded_draws(&typed, order.seed);
-    let mut setup = match experiment.resolve(&order.values) {
+fn resolve_values(experiment: &Experiment, run_request: &mut RunRequest, protocol: &dyn Runnable) -> Result<Setup, Problems> {
+    let typed = std::mem::take(&mut run_request.values);
+    run_request.values = experiment.with_seeded_draws(&typed, run_request.seed);
+    let mut setup = match experiment.resolve(&run_request.values) {
         Ok(setup) => setup,
-        Err(problems) if order.values == typed => return Err(problems),
+        Err(problems) if run_request.values == typed => return Err(problems),
         // An error's column should refer to the text as it was typed.
         Err(problems) => return Err(experiment.resolve(&typed).err().unwrap_or(problems)),
     };
     if experiment.is_python_default() && protocol.lacks_workload(&setup.parameters) {
-        order.values.entry("clients".into()).or_insert(0.into());
-        setup = experiment.resolve(&order.values)?;
+        run_request.values.entry("clients".into()).or_insert(0.into());
+        setup = experiment.resolve(&run_request.values)?;
     }
     if experiment.is_compose_file() {
         let services = protocol.services(&setup.parameters);
         if services.is_spared_crashes {
-            order.values.entry("crashes".into()).or_insert(false.into());
-            setup = experiment.resolve(&order.values)?;
+            run_request.values.entry("crashes".into()).or_insert(false.into());
+            setup = experiment.resolve(&run_request.values)?;
         }
         setup.stop.time_limit += services.start_allowance;
     }
@@ -312,10 +311,10 @@ pub(crate) fn is_exception(check: &[String]) -> bool {
 }
 
 /// Refuses a mode in which the experiment cannot run.
-pub(super) fn check_mode(experiment: &Experiment, order: &Order) -> Result<(), Problems> {
-    if !experiment.modes.contains(&order.mode) {
+pub(super) fn check_mode(experiment: &Experiment, run_request: &RunRequest) -> Result<(), Problems> {
+    if !experiment.modes.contains(&run_request.mode) {
         let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();
-        let message = format!("{} does not run as {}", experiment.name, order.mode);
+        let message = format!("{} does not run as {}", experiment.name, run_request.mode);
         return Err(Problem::field("as", message).next(format!("choose: {}", modes.join(", "))).into());
     }
     Ok(())
