@@ -13,7 +13,7 @@ use rumormill_dht_protocol::dht::Dht;
 use rumormill_examples::{abd, chord, paxos, two_phase_commit};
 use rumormill_experiment::{Experiment, Values};
 use rumormill_raft_protocol::{self as raft, ReplicatedLog};
-use rumormill_sim::search::{Search, Subject};
+use rumormill_search::{Search, Subject};
 use rumormill_sim::{Settings, Simulate};
 use rumormill_store_protocol::{self as store, Store, apps::KeyValue};
 
@@ -144,7 +144,7 @@ impl System {
     pub fn shows_cause(&self, settings: &Settings, story: &Explanation) -> bool {
         let mut corrected = settings.parameters.clone();
         corrected.0.insert("bug".into(), Value::Text("none".into()));
-        let cause = (self.subject)().first_difference(settings, corrected);
+        let cause = rumormill_explain::first_difference(&(self.subject)(), settings, corrected);
         story.steps.len() <= 40 && story.steps.iter().any(|step| Some((step.peer, step.event)) == cause)
     }
 

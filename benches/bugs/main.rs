@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 
 use catalogue::{Strategy, System, counterexample_file, deep_systems, systems};
 use rumormill_core::plan::Fault;
-use rumormill_sim::search::{Counterexample, Exhaustive, Finding, Progress, Verdict};
+use rumormill_search::{Counterexample, Exhaustive, Finding, Progress, Verdict};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

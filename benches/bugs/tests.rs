@@ -11,8 +11,8 @@ use rumormill_core::{Duration, Parameters, Value};
 use rumormill_examples::two_phase_commit::TwoPhaseCommit;
 use rumormill_examples::{abd, paxos};
 use rumormill_raft_protocol::ReplicatedLog;
-use rumormill_sim::search::{Case, Exhaustive, Finding, Gap, Progress, Subject};
-use rumormill_sim::testing::replay;
+use rumormill_search::{Case, Exhaustive, Finding, Gap, Progress, Subject};
+use rumormill_search::testing::{replay};
 use rumormill_sim::{Settings, Simulate};
 use rumormill_test_kit::scaled;
 
@@ -119,7 +119,7 @@ fn assert_90_percent_are_explained(systems: impl IntoIterator<Item = System>) ->
             let (settings, story) = if SLOW.contains(&(system.name, bug)) {
                 let saved = fs::read_to_string(counterexample_file(system.name, bug)).unwrap();
                 let settings = Case::parse(&saved).unwrap().settings();
-                let story = (system.subject)().explain(&settings, &|| false).unwrap().unwrap();
+                let story = rumormill_explain::explain(&(system.subject)(), &settings, &|| false).unwrap().unwrap();
                 (settings, story)
             } else {
                 match system.search(bug, Strategy::Guided, 1..=20_000).run().finding {
@@ -178,7 +178,7 @@ fn assert_shortest<P: Simulate>(check: Exhaustive<'_>, steps: usize) {
     assert_eq!(verdict.violation.as_ref().unwrap().steps.len(), steps, "{verdict}");
     let mut corrected = found.settings.clone();
     corrected.parameters.0.insert("bug".into(), Value::Text("none".into()));
-    Subject::new(P::properties()).run(&corrected).unwrap();
+    rumormill_search::testing::run(&Subject::new(P::properties()), &corrected).unwrap();
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rumormill_core::property::{Peer, Property, World};
 use rumormill_core::{Launch, PeerId};
 use rumormill_flood_protocol::{Flood, ItemId};
-use rumormill_sim::search::{Search, Subject};
+use rumormill_search::{Search, Subject};
 
 use crate::case::seeds;
 use crate::chaos::{self, MESSAGES, PEERS};

@@ -7,7 +7,7 @@
 use rumormill_check::{RUNTIME_PROPERTIES, general};
 use rumormill_core::plan::{Clients, Nemesis, Plan};
 use rumormill_core::{Duration, Parameters, Topology, Value};
-use rumormill_sim::search::Subject;
+use rumormill_search::{Subject};
 use rumormill_sim::{Settings, Simulate};
 
 #[cfg(test)]
@@ -74,7 +74,7 @@ pub fn systems() -> Vec<System> {
 
 #[cfg(test)]
 mod tests {
-    use rumormill_sim::search::{Finding, Search};
+    use rumormill_search::{Finding, Search};
 
     #[test]
     fn the_correct_versions_pass_under_the_nemesis() {

@@ -3,7 +3,7 @@
 use rumormill_core::Launch;
 use rumormill_core::plan::{FaultKind, Nemesis};
 use rumormill_sim::Settings;
-use rumormill_sim::search::Subject;
+use rumormill_search::{Subject};
 
 use crate::protocols::Protocol;
 

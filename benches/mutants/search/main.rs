@@ -12,7 +12,7 @@ use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, Result, bail};
 use rumormill_core::plan::Fault;
-use rumormill_sim::search::{Finding, Progress, Search};
+use rumormill_search::{Finding, Progress, Search};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

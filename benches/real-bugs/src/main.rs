@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use catalogue::{BUGS, Bug, LATEST, Version};
 use rumormill_sim::Settings;
-use rumormill_sim::search::{Finding, Progress, Search};
+use rumormill_search::{Finding, Progress, Search};
 use rustix::time::{ClockId, clock_gettime};
 
 const USAGE: &str = "\

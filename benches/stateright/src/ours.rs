@@ -5,7 +5,7 @@ use rumormill_core::property::Property;
 use rumormill_core::view::INVOKED;
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
 use rumormill_sim::Settings;
-use rumormill_sim::search::{Budgets, Exhaustive};
+use rumormill_search::{Budgets, Exhaustive};
 use serde::{Deserialize, Serialize};
 
 use crate::servers::{EMPTY, Message, SERVERS, Server};

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use rumormill_run::{Exhausted, SearchRequest, Workbench, available_memory_bytes};
-use rumormill_sim::search::{Budgets, Exhaustive, Progress, TIME_BUDGET, Verdict};
+use rumormill_search::{Budgets, Exhaustive, Progress, TIME_BUDGET, Verdict};
 use serde_json::json;
 
 use super::bar::Bar;

@@ -10,7 +10,7 @@ use rumormill_core::explanation::{Explanation, Names};
 use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::property::{Gap, listed};
 use rumormill_core::trace::Kind;
-use rumormill_sim::search::{Activity, Assessment, Inconclusive, Operations};
+use rumormill_search::{Activity, Assessment, Inconclusive, Operations};
 use rumormill_trace::{Messages, RunFile, Summary, Target, Violation};
 use serde::Serialize;
 

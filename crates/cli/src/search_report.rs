@@ -15,7 +15,7 @@ mod table;
 
 use rumormill_core::property::listed;
 use rumormill_run::{Failure, Found, Mutant, Row, Step, TRIES_MAX, Table, Workbench};
-pub(crate) use rumormill_sim::search::shell_word;
+pub(crate) use rumormill_core::escape::{shell_word};
 
 use rumormill_trace::{Finding, Trend};
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use rumormill_experiment::Gallery;
-use rumormill_sim::search::shell_word;
+use rumormill_core::escape::{shell_word};
 
 /// What other tools call our commands.
 const SYNONYMS: [(&str, &[&str]); 5] = [

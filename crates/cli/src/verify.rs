@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::anyhow;
 use rumormill_run::{RunRequest, Verified};
-use rumormill_sim::verification::{CONFIDENCE, Goal, Status};
+use rumormill_search::verification::{CONFIDENCE, Goal, Status};
 use serde_json::json;
 
 use super::args::{Choice, JsonArgs, positive_duration, threads};

@@ -3,6 +3,12 @@
 use std::borrow::Cow;
 use std::fmt::{self, Display, Write};
 
+/// Quotes a word for a POSIX shell, if necessary.
+#[must_use]
+pub fn shell_word(text: &str) -> String {
+    shlex::Quoter::new().allow_nul(true).quote(text).expect("only a NUL is refused").into_owned()
+}
+
 /// Escapes text for XML or HTML, including quoted attributes. Characters that XML does not allow become �.
 pub fn xml(text: &str) -> impl Display {
     fmt::from_fn(move |f| {

@@ -6,6 +6,7 @@ mod nemesis;
 mod network;
 mod peers;
 mod sites;
+mod table;
 mod tactics;
 mod targeting;
 #[doc(hidden)]
@@ -31,6 +32,7 @@ pub use sites::Strike;
 #[doc(hidden)]
 pub use sites::{Hazards, SiteSet, template_of};
 #[doc(hidden)]
+pub use table::Round;
 pub use tactics::{Tactic, Tactics};
 pub use targeting::{Intercept, Messages, Trigger};
 pub use timing::Timing;

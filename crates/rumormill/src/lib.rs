@@ -28,8 +28,9 @@ pub mod prelude;
 pub mod properties {}
 #[cfg(feature = "systems")]
 pub mod protocols;
+pub mod sim;
 
-pub use {rumormill_check as check, rumormill_core as core, rumormill_sim as sim};
+pub use {rumormill_check as check, rumormill_core as core};
 
 #[cfg(feature = "charts")]
 pub use rumormill_charts as charts;

@@ -6,4 +6,6 @@ pub use rumormill_core::{
     Byzantine, Context, Duration, Instant, Launch, Measure, Never, ParameterError, Parameters, PeerId, Protocol, Rng,
     Seat, Stacks, Value, Wire, WireError, parameters, roles, variant_name,
 };
+#[cfg(unix)]
+pub use rumormill_search::lock_step::Serve;
 pub use serde::{Deserialize, Serialize};

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 
 use rumormill_experiment::{Problem, Problems};
-use rumormill_sim::search::{Exhaustive, Progress, Verdict};
+use rumormill_search::{Exhaustive, Progress, Verdict};
 
 use super::explore::Prepared;
 use super::variants::Variants;

@@ -16,7 +16,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use rumormill_experiment::{Problem, Problems};
-use rumormill_sim::search::check_corpus;
+use rumormill_search::{check_corpus};
 
 use super::{RunRequest, Workbench};
 
@@ -36,7 +36,7 @@ pub struct SearchRequest {
     /// If set, the search ends early, once it has tried this many seeds and done about 30 CPU seconds of counted work.
     pub seeds_min: Option<u64>,
     /// The wall time for the whole search, including its preparation. See
-    /// [`Search::time_budget`](rumormill_sim::search::Search::time_budget).
+    /// [`Search::time_budget`](rumormill_search::Search::time_budget).
     pub time_budget: Option<Duration>,
     /// The number of threads. Each executes one run at a time.
     pub threads: u32,
@@ -46,7 +46,7 @@ pub struct SearchRequest {
     pub keep_going: bool,
     /// The folder in which each shrunk failure is saved as an experiment.
     pub failures: PathBuf,
-    /// The folder in which the search keeps its [corpus](rumormill_sim::search::Search::corpus).
+    /// The folder in which the search keeps its [corpus](rumormill_search::Search::corpus).
     pub corpus: Option<PathBuf>,
 }
 

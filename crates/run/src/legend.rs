@@ -1,6 +1,6 @@
 //! The sentences under a [`Table`], which the terminal, the report and the lab share.
 
-use rumormill_sim::search::{Effect, Table};
+use rumormill_search::{Effect, Table};
 
 /// The note for each fault whose name is not clear by itself, by the start of the fault's text.
 const FAULTS: [(&str, &str); 3] = [

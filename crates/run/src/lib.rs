@@ -49,7 +49,7 @@ use std::sync::Arc;
 
 use rumormill_core::Outcome;
 use rumormill_core::plan::Timed;
-use rumormill_sim::search::Assessment;
+use rumormill_search::{Assessment};
 use rumormill_trace::{RunFile, State};
 
 pub use branch::{Branched, Change};
@@ -74,7 +74,8 @@ pub use reorder::{REORDER_WINDOW, ReorderBuffer};
 pub use replay::Replayed;
 pub use replay::settings_of;
 pub use rumormill_experiment::Mode;
-pub use rumormill_sim::search::{Cause, Cell, CodeReached, Effect, FileReached, Growth, Row, Table};
+pub use rumormill_search::{Cause, Cell, Effect, Growth, Row, Table};
+pub use rumormill_sim::subject::code::{CodeReached, FileReached};
 #[doc(hidden)]
 pub use services::Services;
 pub use start::StartError;

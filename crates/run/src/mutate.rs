@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 
 use rumormill_experiment::{Problem, Problems, ProgramKind};
 use rumormill_sim::Settings;
-use rumormill_sim::search::{self, Finding, Findings, Progress};
+use rumormill_search as search;
+use rumormill_search::{Finding, Findings, Progress};
 use serde::Serialize;
 
 use crate::{Found, RunRequest, SearchRequest, Workbench};

@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use rumormill_experiment::{Experiment, Problem, Problems, Program, Setup, Stop, Written};
-use rumormill_sim::search::{Case, shell_word};
+use rumormill_search::{Case};
+use rumormill_core::escape::{shell_word};
 use rumormill_sim::{Report, StopRule};
 use rumormill_trace::RunFile;
 

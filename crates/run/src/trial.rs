@@ -10,7 +10,7 @@ use rumormill_core::plan::{Plan, Timed};
 use rumormill_core::property::Gap;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Instant, Outcome};
-use rumormill_sim::search::without_faults;
+use rumormill_sim::subject::liveness::{without_faults};
 use rumormill_sim::{Report, Settings, catch_panic};
 use rumormill_trace::{Messages, RunFile, Target};
 

@@ -5,14 +5,14 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::Value;
 use rumormill_experiment::{Kind, Parameter, Setup, Values};
-use rumormill_sim::search::WORKLOAD_SIZES;
+use rumormill_search::{WORKLOAD_SIZES};
 use rumormill_sim::{Report, Settings};
 use serde::Serialize;
 
 use super::Resolved;
 
 /// The maximum number of runs that shrinking tries.
-pub const TRIES_MAX: u32 = rumormill_sim::search::SHRINK_TRIES_MAX;
+pub const TRIES_MAX: u32 = rumormill_search::SHRINK_TRIES_MAX;
 
 /// The simplest values of a per-peer expression, smallest first.
 const SIMPLEST_EXPRESSIONS: [&str; 2] = ["1 if peerid == 1 else 0", "1"];

@@ -1,6 +1,6 @@
 //! Checks whether a saved failure is fixed, on the current code, experiment and environment variables.
 //!
-//! [`rumormill_sim::verification`] has the method. It runs the failure's *neighbours*: runs with the same faults and
+//! [`rumormill_search::verification`] has the method. It runs the failure's *neighbours*: runs with the same faults and
 //! another timing. A *doubt* is a reason why passing runs would not prove a fix, such as a check that was removed.
 
 mod today;
@@ -8,8 +8,8 @@ mod today;
 use std::path::{Path, PathBuf};
 
 use rumormill_experiment::{Experiment, Problem, Problems};
-use rumormill_sim::search::{Case, Counterexample, Search};
-use rumormill_sim::verification::{Goal, Verification};
+use rumormill_search::{Case, Counterexample, Search};
+use rumormill_search::verification::{Goal, Verification};
 use serde::Serialize;
 
 use crate::explore::screen;

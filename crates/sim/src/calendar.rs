@@ -16,7 +16,7 @@ mod pool;
 mod sorted;
 
 /// Log2 of a bucket's width in nanoseconds.
-pub(crate) const BUCKET_BITS: u32 = 16;
+pub const BUCKET_BITS: u32 = 16;
 /// Log2 of the number of buckets in an epoch.
 const EPOCH_BUCKET_BITS: u32 = 10;
 const EPOCH_BITS: u32 = BUCKET_BITS + EPOCH_BUCKET_BITS;
@@ -26,14 +26,14 @@ const NEAR: usize = 2 << EPOCH_BUCKET_BITS;
 /// The number of future epochs that have their own list in `far`.
 const FAR: usize = 1024;
 
-pub(crate) trait Entry {
+pub trait Entry {
     /// Returns the source id, which breaks ties between simultaneous entries. Must be below 2^24.
     fn source(&self) -> u32;
 }
 
 /// The pending events of a shard.
 #[derive(Clone)]
-pub(crate) struct Calendar<E> {
+pub struct Calendar<E> {
     pool: Pool<E>,
     near: Vec<List>,
     near_used: Bits<{ NEAR / 64 }>,
@@ -73,7 +73,7 @@ impl FarList {
 }
 
 impl<E: Entry> Calendar<E> {
-    pub(crate) fn new() -> Self {
+    pub fn new() -> Self {
         Self {
             pool: Pool::new(),
             near: vec![List::EMPTY; NEAR],
@@ -93,7 +93,7 @@ impl<E: Entry> Calendar<E> {
 
     /// Adds an entry. Its time must not precede the open bucket, or the next bucket if none is open.
     #[inline]
-    pub(crate) fn push(&mut self, time: u64, entry: E) {
+    pub fn push(&mut self, time: u64, entry: E) {
         let (bucket, epoch) = (time >> BUCKET_BITS, time >> EPOCH_BITS);
         let offset = (time & OFFSET_MASK) as u32;
         self.len += 1;
@@ -123,7 +123,7 @@ impl<E: Entry> Calendar<E> {
     }
 
     /// Returns the first non-empty bucket that has not been opened.
-    pub(crate) fn next_bucket(&self) -> Option<u64> {
+    pub fn next_bucket(&self) -> Option<u64> {
         if let Some(ahead) = self.near_used.first_from(self.next as usize % NEAR) {
             return Some(self.next + ahead as u64);
         }

@@ -7,7 +7,7 @@ use serde_json::Value;
 const KIND_CHARS_MAX: usize = 40;
 
 /// The kind of an operation: `write` for `write 7`, `{"write":7}` and `{"f":"write","value":7}`.
-pub(crate) fn kind_of(text: &str) -> String {
+pub fn kind_of(text: &str) -> String {
     fn tag(value: &Value) -> Option<&str> {
         match value {
             Value::String(name) => Some(name),
@@ -28,16 +28,16 @@ pub(crate) fn kind_of(text: &str) -> String {
     Some(word.take(KIND_CHARS_MAX).collect::<String>()).filter(|word| !word.is_empty()).unwrap_or("other".into())
 }
 
-pub(crate) fn operation_of(text: &str) -> &str {
+pub fn operation_of(text: &str) -> &str {
     ClientCall::parse(text).map_or(text, |call| call.operation)
 }
 
 /// Returns the kind of an operation without the name of its model: `read` for `rows.read`.
-pub(crate) fn verb_of(operation: &str) -> String {
+pub fn verb_of(operation: &str) -> String {
     kind_of(operation).rsplit('.').next().unwrap_or_default().to_lowercase()
 }
 
-pub(crate) fn is_read(operation: &str) -> bool {
+pub fn is_read(operation: &str) -> bool {
     ["read", "get"].contains(&&*verb_of(operation))
 }
 

@@ -69,7 +69,7 @@ pub(crate) fn hash_bytes(bytes: &[u8]) -> u64 {
     hash
 }
 
-pub(crate) fn hash_write((key, value): &(Vec<u8>, Option<Vec<u8>>)) -> u64 {
+pub fn hash_write((key, value): &(Vec<u8>, Option<Vec<u8>>)) -> u64 {
     hash_bytes(key) ^ value.as_ref().map_or(1, |value| hash_bytes(value).rotate_left(23))
 }
 

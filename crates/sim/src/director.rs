@@ -65,14 +65,14 @@ mod ties;
 mod turns;
 mod when;
 
-pub(crate) use choices::Family;
-pub(crate) use survey::{Sample, Survey};
-pub(crate) use ties::{Cue, Follower, Heard, Pending, Tie};
-pub(crate) use turns::{Style, Turn};
+pub use choices::Family;
+pub use survey::{Sample, Survey};
+pub use ties::{Cue, Follower, Heard, Pending, Tie};
+pub use turns::{Style, Turn};
 
 /// The adaptive entries of one run's plan, and what they have decided so far.
 #[derive(Clone)]
-pub(crate) struct Director {
+pub struct Director {
     seed: u64,
     peers: u32,
     /// Whether messages travel in sessions, which keep their order.
@@ -92,7 +92,7 @@ pub(crate) struct Director {
     triggers: Vec<ArmedTrigger>,
     nemeses: Vec<ActiveNemesis>,
     /// The visits of sites, if a search wants to go back to them.
-    pub(crate) survey: Option<Survey>,
+    pub survey: Option<Survey>,
     clients: Vec<ActiveClients>,
     /// The waits for the clients that a branch has brought forward.
     earlier_waits: Vec<MovedWait>,
@@ -189,12 +189,12 @@ pub(crate) fn start<P: Simulable, F: Layout<P>>(config: P::Config, settings: Set
 
 impl Director {
     /// Returns the director of a run, if it has one.
-    pub(crate) fn of(run: &CheckedEngine) -> Option<&Self> {
+    pub fn of(run: &CheckedEngine) -> Option<&Self> {
         <dyn Any>::downcast_ref(run.shards[0].director.as_deref()?)
     }
 
     /// Changes the director of a run, if it has one, and schedules what follows from that.
-    pub(crate) fn instruct<T>(run: &mut CheckedEngine, change: impl FnOnce(&mut Self) -> T) -> Option<T> {
+    pub fn instruct<T>(run: &mut CheckedEngine, change: impl FnOnce(&mut Self) -> T) -> Option<T> {
         let mut result = None;
         run.shards[0].direct(|director, _| result = <dyn Any>::downcast_mut(director).map(change));
         result
@@ -211,14 +211,14 @@ impl Director {
     }
 
     /// Makes a new run record its cues, up to the last entry of its plan.
-    pub(crate) fn listen(run: &mut CheckedEngine, settings: &Settings) {
+    pub fn listen(run: &mut CheckedEngine, settings: &Settings) {
         let entries = settings.plan.faults.iter().filter(|timed| !timed.fault.is_scaffolding());
         let until = entries.map(|timed| nanos(timed.at)).max().unwrap_or(0);
         Self::install(run, |director| director.cue_log = Some(CueLog { cues: Vec::new(), until }));
     }
 
     /// Ends the recording that [`Director::listen`] has begun, and returns its cues.
-    pub(crate) fn take_heard(run: &mut CheckedEngine) -> Heard {
+    pub fn take_heard(run: &mut CheckedEngine) -> Heard {
         match Self::instruct(run, |director| director.cue_log.take()) {
             Some(Some(log)) => log.cues,
             _ => Vec::new(),
@@ -226,7 +226,7 @@ impl Director {
     }
 
     /// Gives a new run entries that are timed by their cues. The final reads wait for the last of them.
-    pub(crate) fn follow(run: &mut CheckedEngine, follower: Follower) {
+    pub fn follow(run: &mut CheckedEngine, follower: Follower) {
         Self::install(run, |director| {
             director.follower = Some(follower);
             if let Some(final_reads) = &mut director.final_reads {
@@ -236,7 +236,7 @@ impl Director {
     }
 
     /// Whether an entry from [`Director::follow`] is tied to a cue for which this run has had no similar event.
-    pub(crate) fn misses_cues(run: &CheckedEngine) -> bool {
+    pub fn misses_cues(run: &CheckedEngine) -> bool {
         let Some(director) = Self::of(run) else { return false };
         director.follower.as_ref().is_some_and(Follower::misses_cues)
     }
@@ -389,21 +389,21 @@ impl Director {
     }
 
     /// Returns the interval from the first nemesis's start to the last one's end.
-    pub(crate) fn fault_window(&self) -> Option<std::ops::Range<u64>> {
+    pub fn fault_window(&self) -> Option<std::ops::Range<u64>> {
         self.nemeses.iter().map(ActiveNemesis::window).reduce(|a, b| a.start.min(b.start)..a.end.max(b.end))
     }
 
     /// Returns the longest duration of a nemesis, by its plan.
-    pub(crate) fn planned_duration(&self) -> u64 {
+    pub fn planned_duration(&self) -> u64 {
         self.nemeses.iter().map(|nemesis| nemesis.scope.duration).max().unwrap_or(0)
     }
 
     /// Returns what is known of the services' recovery, if the run waits for one.
-    pub(crate) fn recovery(&self) -> Option<&Recovery> {
+    pub fn recovery(&self) -> Option<&Recovery> {
         self.final_reads.as_ref()?.recovery.as_ref()
     }
 
-    pub(crate) fn has_servers(&self) -> bool {
+    pub fn has_servers(&self) -> bool {
         self.servers.is_some()
     }
 

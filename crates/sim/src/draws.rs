@@ -11,13 +11,13 @@ pub(crate) fn toss(rng: &mut Rng) -> bool {
 }
 
 /// Samples a log-uniform duration between `low` and `high`.
-pub(crate) fn log_uniform(rng: &mut Rng, low: u64, high: u64) -> u64 {
+pub fn log_uniform(rng: &mut Rng, low: u64, high: u64) -> u64 {
     let (low, high) = (low.max(1) as f64, high.max(1) as f64);
     (low * libm::pow(high / low, rng.unit())) as u64
 }
 
 /// Picks an option with a probability in proportion to its weight. Returns `None` if all weights are zero.
-pub(crate) fn weighted<T: Copy>(rng: &mut Rng, options: &[(T, u32)]) -> Option<T> {
+pub fn weighted<T: Copy>(rng: &mut Rng, options: &[(T, u32)]) -> Option<T> {
     let total: u64 = options.iter().map(|(_, weight)| u64::from(*weight)).sum();
     let mut rest = rng.below(total.max(1));
     let mut is_drawn = |weight: u32| rest.checked_sub(weight.into()).map(|less| rest = less).is_none();
@@ -30,6 +30,6 @@ pub(crate) fn draw<T: Copy>(rng: &mut Rng, options: &[(T, u32)]) -> T {
 }
 
 /// Samples a log-uniform part of a duration. For `[100, 2]`, it lies between a hundredth and a half.
-pub(crate) fn part_of(rng: &mut Rng, duration: u64, [smallest, largest]: [u64; 2]) -> u64 {
+pub fn part_of(rng: &mut Rng, duration: u64, [smallest, largest]: [u64; 2]) -> u64 {
     log_uniform(rng, duration / smallest, duration / largest)
 }

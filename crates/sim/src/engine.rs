@@ -42,16 +42,16 @@ mod scheduler;
 mod seek;
 mod threads;
 
-pub(crate) use assess::totals_of;
-pub(crate) use control::{CheckedEngine, Control, ErasedLayout, TypedControl};
+pub use assess::totals_of;
+pub use control::{CheckedEngine, Control, ErasedLayout, TypedControl};
 
 pub(crate) use scheduler::Scheduler;
 
 /// The state of a run. `F` selects the event layout and the recorder.
-pub(crate) struct Engine<P: Protocol, F: Layout<P>> {
-    pub(crate) settings: Settings,
-    pub(crate) shards: Vec<Shard<P, F>>,
-    pub(crate) scheduler: Scheduler,
+pub struct Engine<P: Protocol, F: Layout<P>> {
+    pub settings: Settings,
+    pub shards: Vec<Shard<P, F>>,
+    pub scheduler: Scheduler,
 }
 
 impl<P: Simulable, F: Layout<P>> Engine<P, F> {
@@ -219,7 +219,7 @@ pub(crate) fn needs_one_shard(fault: &Fault) -> bool {
 const PIECEWISE_PEERS: usize = 10_000;
 
 #[inline]
-pub(crate) fn emit_recorded<P: Simulable, F: Layout<P>>(shard: &mut Shard<P, F>, sink: &mut dyn FnMut(&TraceEvent)) {
+pub fn emit_recorded<P: Simulable, F: Layout<P>>(shard: &mut Shard<P, F>, sink: &mut dyn FnMut(&TraceEvent)) {
     let mut record = shard.take_record();
     if !record.is_empty() {
         shard.read(&mut record);

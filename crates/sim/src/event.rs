@@ -15,7 +15,7 @@ use crate::recording::Recording;
 pub(crate) const EVENT_BYTES: usize = 32;
 
 /// The compile-time choice of event layout and recorder.
-pub(crate) trait Layout<P: Protocol>: 'static {
+pub trait Layout<P: Protocol>: 'static {
     /// The representation of a queued message.
     type Message: Hold<P::Message>;
     /// The representation of a queued timer.
@@ -24,7 +24,7 @@ pub(crate) trait Layout<P: Protocol>: 'static {
 }
 
 /// Combines a message representation, a timer representation and a recorder.
-pub(crate) struct Shape<M, T, R>(PhantomData<(M, T, R)>);
+pub struct Shape<M, T, R>(PhantomData<(M, T, R)>);
 
 impl<P, M, T, R> Layout<P> for Shape<M, T, R>
 where
@@ -39,14 +39,14 @@ where
 }
 
 /// Defines how a message or timer is stored in a queued event: inline or boxed.
-pub(crate) trait Hold<V>: Clone + Send {
+pub trait Hold<V>: Clone + Send {
     fn hold(value: V) -> Self;
     fn release(self) -> V;
     fn value(&self) -> &V;
 }
 
 #[derive(Clone)]
-pub(crate) struct Inline<V>(V);
+pub struct Inline<V>(V);
 
 impl<V: Clone + Send> Hold<V> for Inline<V> {
     #[inline]
@@ -85,21 +85,21 @@ impl<V: Clone + Send> Hold<V> for Boxed<V> {
 
 /// A scheduled event.
 #[derive(Clone)]
-pub(crate) struct Event<M, T, C> {
+pub struct Event<M, T, C> {
     /// The destination peer's number, or 0 for a run-wide event.
-    pub(crate) to: u32,
+    pub to: u32,
     /// For a message, the sender's number. For an event that a peer scheduled for itself, that peer's incarnation.
-    pub(crate) from: u32,
+    pub from: u32,
     /// The trace event that caused this one.
-    pub(crate) cause: C,
-    pub(crate) input: Input<M, T>,
+    pub cause: C,
+    pub input: Input<M, T>,
 }
 
 pub(crate) type EventOf<P, F> =
     Event<<F as Layout<P>>::Message, <F as Layout<P>>::Timer, <<F as Layout<P>>::Recorder as Recording>::Cause>;
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) enum Input<M, T> {
+pub enum Input<M, T> {
     Message(M),
     Timer(T),
     /// The oldest pending writes on the peer's disk become durable.
@@ -187,18 +187,18 @@ const _: () = assert!(size_of::<Option<Event<Boxed<[u64; 9]>, Boxed<[u64; 9]>, (
 
 /// An observation for the trace.
 #[derive(Clone)]
-pub(crate) struct Observed {
-    pub(crate) kind: Kind,
-    pub(crate) name: String,
-    pub(crate) text: String,
+pub struct Observed {
+    pub kind: Kind,
+    pub name: String,
+    pub text: String,
     /// The value of a measurement, or the number of peers in a `Related` event.
-    pub(crate) value: u64,
+    pub value: u64,
     /// A community that the peer joined.
     pub(crate) community: &'static str,
 }
 
 /// A protocol that the engine can run: a [`Simulate`], or [`Dynamic`].
-pub(crate) trait Simulable: Hosted<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static {}
+pub trait Simulable: Hosted<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static {}
 
 impl<P: Hosted<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static> Simulable for P {}
 

@@ -34,7 +34,7 @@ pub struct Inconclusive {
     pub gap: Gap,
     /// The cause and the remedy.
     pub text: String,
-    /// For [`Gap::Storm`] and for an endless loop, a run that shows it, in the format that [`replay`](crate::testing::replay) reads.
+    /// For [`Gap::Storm`] and for an endless loop, a run that shows it, in the format that [`replay`](rumormill_search::testing::replay) reads.
     #[serde(default)]
     pub run: Option<String>,
     #[serde(default)]
@@ -86,7 +86,7 @@ impl Inconclusive {
         Self { gap: Gap::NoEvidence, text, run: None, has_checked_nothing: false }
     }
 
-    pub(crate) fn new(gap: Gap, text: &str) -> Self {
+    pub fn new(gap: Gap, text: &str) -> Self {
         let allow = format!("allow = [\"{}\"] in the experiment, or Search::allow(Gap::{gap:?})", gap.name());
         Self { gap, text: format!("{text}.{WAIVER}{allow}."), run: None, has_checked_nothing: false }
     }
@@ -143,23 +143,23 @@ impl fmt::Display for Inconclusive {
 
 /// The strongest evidence for each property across all runs, and the first runs that got no verdict.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Witnessed {
+pub struct Witnessed {
     pub(crate) best: BTreeMap<String, Best>,
     /// A property and the operations that it needed in some run.
     pub(crate) needs: Option<(String, String)>,
     pub(crate) undecided: Option<String>,
     /// A run that was abandoned, as its description and its JSON.
-    pub(crate) storm: Option<(String, String)>,
+    pub storm: Option<(String, String)>,
     #[serde(default)]
-    pub(crate) assertions: Assertions,
+    pub assertions: Assertions,
     /// A test command that was to close a run, and did not end.
     #[serde(default)]
     pub(crate) unfinished: Option<String>,
     /// For hosts that bring their own tests: whether some run has had each kind of fault that the plan asks for.
     #[serde(default)]
-    pub(crate) faults: BTreeMap<String, bool>,
+    pub faults: BTreeMap<String, bool>,
     #[serde(default)]
-    pub(crate) stuck: StuckRuns,
+    pub stuck: StuckRuns,
     /// The time of a fault that was planned after the time limit, and that limit.
     #[serde(default)]
     pub(crate) late_fault: Option<(Duration, Duration)>,
@@ -167,15 +167,15 @@ pub(crate) struct Witnessed {
 
 /// The runs that were given up because their faults had led a thread into a loop without system calls.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct StuckRuns {
-    pub(crate) count: u64,
+pub struct StuckRuns {
+    pub count: u64,
     /// The description and the JSON of the first.
-    pub(crate) first: Option<(String, String)>,
+    pub first: Option<(String, String)>,
 }
 
 impl StuckRuns {
     /// No experiment can allow this gap, since that would let an endless loop pass.
-    pub(crate) fn gap(&self) -> Option<Inconclusive> {
+    pub fn gap(&self) -> Option<Inconclusive> {
         let count = self.count;
         let (why, run) = self.first.as_ref()?;
         let text =
@@ -193,7 +193,7 @@ pub(crate) enum Best {
 }
 
 impl Witnessed {
-    pub(crate) fn merge(&mut self, other: Self) {
+    pub fn merge(&mut self, other: Self) {
         other.best.into_iter().for_each(|(name, best)| self.keep(name, best));
         self.needs = self.needs.take().or(other.needs);
         self.undecided = self.undecided.take().or(other.undecided);
@@ -212,17 +212,17 @@ impl Witnessed {
         }
     }
 
-    pub(crate) fn is_seen(&self, name: &str) -> bool {
+    pub fn is_seen(&self, name: &str) -> bool {
         self.best.get(name) == Some(&Best::Seen)
     }
 
-    pub(crate) fn is_known(&self, name: &str) -> bool {
+    pub fn is_known(&self, name: &str) -> bool {
         self.best.contains_key(name)
     }
 }
 
 /// Returns why runs without failures are inconclusive. One of the properties in `names` must have had evidence.
-pub(crate) fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed) -> Vec<Inconclusive> {
+pub fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed) -> Vec<Inconclusive> {
     let undecided = witnessed.undecided.as_deref().map(undecided);
     let storm = witnessed.storm.as_ref().map(|(why, run)| {
         let text = format!("{} branches were given up in a message storm. The first: {why}", summary.abandoned);

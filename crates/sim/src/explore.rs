@@ -78,20 +78,20 @@ pub fn explore(
 }
 
 /// Calls `work` on so many threads at once, of which the caller is one.
-pub(crate) fn on_threads(threads: u32, work: &(dyn Fn() + Sync)) {
+pub fn on_threads(threads: u32, work: &(dyn Fn() + Sync)) {
     std::thread::scope(|scope| {
         (1..threads).for_each(|_| drop(scope.spawn(work)));
         work();
     });
 }
 
-pub(crate) type ThreadId = std::thread::ThreadId;
+pub type ThreadId = std::thread::ThreadId;
 
-pub(crate) fn this_thread() -> ThreadId {
+pub fn this_thread() -> ThreadId {
     std::thread::current().id()
 }
 
-pub(crate) fn available_threads() -> u32 {
+pub fn available_threads() -> u32 {
     std::thread::available_parallelism().map_or(1, |threads| threads.get() as u32)
 }
 

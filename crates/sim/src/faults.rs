@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 
 /// A fault and its scheduled time.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct ScheduledFault {
+pub struct ScheduledFault {
     /// Virtual time in nanoseconds.
-    pub(crate) at: u64,
-    pub(crate) fault: Fault,
+    pub at: u64,
+    pub fault: Fault,
     /// Whether the final reads have generated it.
     #[serde(skip)]
     pub(crate) is_final: bool,
@@ -86,7 +86,7 @@ impl ScheduledFault {
     }
 
     /// Returns whether the fault's first peer selector matches this peer.
-    pub(crate) fn names(&self, number: u32) -> bool {
+    pub fn names(&self, number: u32) -> bool {
         self.sets().all.first().is_some_and(|set| set.contains(number))
     }
 }

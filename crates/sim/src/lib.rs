@@ -18,48 +18,41 @@
 //! - **Compile time.** The engine is compiled once, in this crate, for [type-erased](rumormill_core::dynamic)
 //!   protocols. [`Simulation::monomorphized`] compiles it for one protocol instead, for very large runs.
 //!
-//! [`search::Search`] finds, shrinks and explains property violations. [`testing`] has shortcuts for `cargo test`.
+//! This crate performs one run. The crates `rumormill-search` and `rumormill-explain` build on its public modules; users
+//! need only what `rumormill::sim` re-exports.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod assembly;
-mod calendar;
-mod calls;
-mod delta_debugging;
+pub mod calendar;
+pub mod calls;
 pub mod determinism;
-mod digest;
-mod director;
-mod draws;
-mod engine;
-mod event;
-mod evidence;
-mod exhaustive;
-mod explain;
-mod explore;
+pub mod digest;
+pub mod director;
+pub mod draws;
+pub mod engine;
+pub mod event;
+pub mod evidence;
+pub mod explore;
 mod faults;
 mod inspection;
 pub mod limits;
-pub mod lock_step;
-mod monitor;
+pub mod monitor;
 mod network;
-mod panics;
-mod peers;
-mod pipeline;
-mod recording;
-mod recoveries;
+pub mod panics;
+pub mod peers;
+pub mod recording;
+pub mod recoveries;
 mod replay;
-mod report;
-pub mod search;
-mod settings;
-mod shard;
-mod shrinker;
+pub mod report;
+pub mod settings;
+pub mod severity;
+pub mod shard;
 mod simulation;
-mod steering;
-pub mod testing;
+pub mod steering;
+pub mod subject;
 pub mod tree;
-pub mod verification;
 
-pub use delta_debugging::{Shrunk, lighter_plans, shrink};
 pub use digest::{Digest, DigestError};
 pub use engine::save::{LoadError, SaveError};
 pub use event::Simulate;

@@ -71,7 +71,7 @@ impl<P: Protocol> Checks<P> {
 }
 
 /// The properties that a shard checks, and the violations found.
-pub(crate) struct InvariantMonitor<P: Protocol> {
+pub struct InvariantMonitor<P: Protocol> {
     pub(crate) properties: Vec<Property<P>>,
     pub(crate) invariants: Vec<(&'static str, Box<dyn Invariant<P>>)>,
     /// The monitors of trace properties. Empty except in the first shard, which checks the whole trace.
@@ -128,7 +128,7 @@ impl<P: Protocol> InvariantMonitor<P> {
     }
 
     /// Clones the monitor. Returns `None` if any trace monitor cannot be forked.
-    pub(crate) fn fork(&self) -> Option<Self> {
+    pub fn fork(&self) -> Option<Self> {
         let trace_monitors = self.trace_monitors.iter().map(|(name, monitor)| Some((*name, monitor.fork()?)));
         Some(Self {
             properties: self.properties.clone(),
@@ -143,7 +143,7 @@ impl<P: Protocol> InvariantMonitor<P> {
     }
 
     /// Whether a trace property would be violated if the run ended now, other than by a lack of time.
-    pub(crate) fn is_suspect(&self) -> bool {
+    pub fn is_suspect(&self) -> bool {
         let fails = |mut monitor: Box<dyn Monitor + Send>| {
             !matches!(checked(|| monitor.conclude()), Ok(()) | Err(Complaint::Undecided(_)))
         };
@@ -192,7 +192,7 @@ impl<P: Protocol> InvariantMonitor<P> {
     }
 
     /// The time of the violation that ends the run.
-    pub(crate) fn violated_at(&self) -> Option<u64> {
+    pub fn violated_at(&self) -> Option<u64> {
         self.violations.first().map(|violation| violation.time.as_nanos())
     }
 
@@ -205,7 +205,7 @@ impl<P: Protocol> InvariantMonitor<P> {
         (self.every > 1 && self.violations.iter().any(over_all)).then_some(self.last_held_at)
     }
 
-    pub(crate) fn has_found(&self) -> bool {
+    pub fn has_found(&self) -> bool {
         self.found_at.is_some()
     }
 
@@ -304,7 +304,7 @@ impl<P: Protocol> InvariantMonitor<P> {
 }
 
 /// Runs a check, treating a panic as a failure.
-pub(crate) fn checked<E: Into<Complaint>>(check: impl FnOnce() -> Result<(), E>) -> Result<(), Complaint> {
+pub fn checked<E: Into<Complaint>>(check: impl FnOnce() -> Result<(), E>) -> Result<(), Complaint> {
     let result = catch(check).map_err(|complaint| complaint.blaming("the property"))?;
     result.map_err(|error| match error.into() {
         Complaint::Failed(_, text) if text.is_empty() => {

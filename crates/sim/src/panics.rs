@@ -24,7 +24,7 @@ pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
 }
 
 /// Like [`catch_panic`], and keeps the facts of a panic or of a [raised](Complaint::raise) complaint.
-pub(crate) fn catch<T>(run: impl FnOnce() -> T) -> Result<T, Complaint> {
+pub fn catch<T>(run: impl FnOnce() -> T) -> Result<T, Complaint> {
     install_hook();
     let was_catching = IS_CATCHING.replace(true);
     let result = panic::catch_unwind(AssertUnwindSafe(run));

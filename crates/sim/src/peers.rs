@@ -7,28 +7,28 @@ use rumormill_core::rng::mix;
 
 pub(crate) mod backlog;
 pub(crate) mod clock;
-pub(crate) mod disk;
-pub(crate) mod keys;
+pub mod disk;
+pub mod keys;
 pub(crate) mod neighbors;
-pub(crate) mod targets;
+pub mod targets;
 
 /// A peer's metadata and protocol state. The field order is fixed for cache locality.
 #[repr(C)]
-pub(crate) struct Cell<P> {
-    pub(crate) meta: PeerMeta,
+pub struct Cell<P> {
+    pub meta: PeerMeta,
     pub(crate) state: P,
 }
 
 /// The simulator's per-peer counters and flags.
 #[derive(Clone, Copy, Debug, Default, serde::Serialize, serde::Deserialize)]
 #[repr(C)]
-pub(crate) struct PeerMeta {
+pub struct PeerMeta {
     /// The number of activations over all incarnations. It seeds the peer's random numbers.
     pub(crate) activations: u32,
     /// The number of messages sent over all incarnations. It seeds the network's random numbers.
     pub(crate) sends: u32,
     /// A wrapping count of the peer's crashes, used to discard timers that an earlier incarnation set.
-    pub(crate) incarnation: u16,
+    pub incarnation: u16,
     /// The number of progress targets that the peer has reported in this incarnation but not met.
     pub(crate) unmet: u16,
     /// A bit set of the flags below.
@@ -97,11 +97,11 @@ impl PeerMeta {
 }
 
 /// A map for data that few peers have, keyed by index in the shard. Never iterate over it where order matters.
-pub(crate) type Sparse<T> = hashbrown::HashMap<u64, T, FixedState>;
+pub type Sparse<T> = hashbrown::HashMap<u64, T, FixedState>;
 
 /// An unseeded hasher, so that hashes are the same in every process.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct FixedState;
+pub struct FixedState;
 
 impl BuildHasher for FixedState {
     type Hasher = FixedHasher;
@@ -112,7 +112,7 @@ impl BuildHasher for FixedState {
 }
 
 /// A hasher for integer keys, which mixes 64 bits at a time.
-pub(crate) struct FixedHasher(u64);
+pub struct FixedHasher(u64);
 
 impl Hasher for FixedHasher {
     fn finish(&self) -> u64 {

@@ -12,10 +12,10 @@ use crate::limits::TRACE_TEXT;
 const REUSED_MAX: usize = 1 << 16;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Kinds(u32);
+pub struct Kinds(u32);
 
 impl Kinds {
-    pub(crate) const NONE: Self = Self(0);
+    pub const NONE: Self = Self(0);
     const ALL: Self = Self(u32::MAX);
 
     pub(crate) fn matching(is_included: impl Fn(Kind) -> bool) -> Self {
@@ -29,7 +29,7 @@ impl Kinds {
 }
 
 /// A shard's trace recorder.
-pub(crate) trait Recording: Clone + Send + 'static {
+pub trait Recording: Clone + Send + 'static {
     const ON: bool;
 
     /// A queued event's reference to the trace event that caused it.
@@ -123,7 +123,7 @@ impl Recording for Silent {
 /// A recorder that counts all events and builds those of the selected kinds. There is no separate count-only recorder,
 /// because instantiating the engine once more for each protocol would take minutes to compile.
 #[derive(Clone)]
-pub(crate) struct Tracing {
+pub struct Tracing {
     counts: Counts,
     community: &'static str,
     kinds: Kinds,
@@ -260,7 +260,7 @@ impl Recording for Tracing {
 
 /// An optional event id without the size overhead of `Option`.
 #[derive(Clone, Copy)]
-pub(crate) struct Caused(pub(crate) EventId);
+pub struct Caused(pub EventId);
 
 impl Caused {
     fn id(self) -> Option<EventId> {
@@ -275,12 +275,12 @@ impl Default for Caused {
 }
 
 /// Formats `value` with `Debug`, truncated to the trace's text limit.
-pub(crate) fn text_of(value: &(impl Debug + ?Sized)) -> String {
+pub fn text_of(value: &(impl Debug + ?Sized)) -> String {
     text_within(&value, TRACE_TEXT)
 }
 
 /// Formats `value` with `Debug`, truncated to `limit` characters.
-pub(crate) fn text_within(value: &dyn Debug, limit: usize) -> String {
+pub fn text_within(value: &dyn Debug, limit: usize) -> String {
     let mut text = Truncating { text: String::with_capacity(64), left: limit };
     // A write error only means that the text was truncated at the limit.
     let _ = write!(text, "{value:?}");

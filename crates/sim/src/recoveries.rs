@@ -8,7 +8,7 @@ use rumormill_core::plan::{Conditions, DiskFault, Fault, Intercept, Messages, Na
 use crate::Settings;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ActiveFault {
+pub enum ActiveFault {
     /// A fault that affects one peer, as (fault name, peer).
     Peer(&'static str, u32),
     /// A partition or a cut.
@@ -21,13 +21,13 @@ pub(crate) enum ActiveFault {
 }
 
 /// Returns whether a plan entry is part of the workload or the network model rather than an adversarial fault.
-pub(crate) fn is_input(fault: &Fault) -> bool {
+pub fn is_input(fault: &Fault) -> bool {
     matches!(fault, Fault::Request { .. } | Fault::Join { .. } | Fault::Set { .. } | Fault::Reseed { .. })
         || fault.is_scaffolding()
 }
 
 /// Returns whether a plan entry is a recovery, such as a heal or a restart, which only undoes earlier faults.
-pub(crate) fn is_recovery(fault: &Fault) -> bool {
+pub fn is_recovery(fault: &Fault) -> bool {
     match fault {
         Fault::Heal | Fault::Restart { .. } | Fault::Resume { .. } | Fault::Link { conditions: None, .. } => true,
         Fault::Disk { fault: DiskFault::Free, .. } | Fault::Intercept { action: Intercept::Release, .. } => true,
@@ -40,7 +40,7 @@ pub(crate) fn is_recovery(fault: &Fault) -> bool {
 }
 
 /// Removes redundant recoveries from a time-ordered plan, and returns the faults still in effect at its end.
-pub(crate) fn remove_redundant_recoveries(settings: &mut Settings) -> BTreeSet<ActiveFault> {
+pub fn remove_redundant_recoveries(settings: &mut Settings) -> BTreeSet<ActiveFault> {
     active_faults(&mut settings.plan.faults, settings.seed, settings.peers, settings.plan.network.conditions)
 }
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::Digest;
 
 /// For example `1 fault` or `2 faults`.
-pub(crate) fn counted(count: usize, noun: &str) -> String {
+pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
@@ -73,18 +73,18 @@ impl Report {
     }
 
     /// Returns how the first violation shows, or else the failure.
-    pub(crate) fn symptom(&self) -> &Symptom {
+    pub fn symptom(&self) -> &Symptom {
         self.complaints.first().and_then(Complaint::symptom).unwrap_or(&Symptom::Other)
     }
 
     /// Returns the text of that one.
-    pub(crate) fn failure_text(&self) -> &str {
+    pub fn failure_text(&self) -> &str {
         let of_violation = self.violations.first().map(|violation| &violation.text);
         of_violation.or(self.failure.as_ref()).map_or("", String::as_str)
     }
 
     /// Returns how the violation of a property shows, if there is one.
-    pub(crate) fn symptom_of(&self, property: &str) -> Option<&Symptom> {
+    pub fn symptom_of(&self, property: &str) -> Option<&Symptom> {
         let index = self.violations.iter().position(|violation| violation.property == property)?;
         self.complaints.get(index)?.symptom()
     }

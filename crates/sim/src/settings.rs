@@ -41,7 +41,7 @@ pub struct Settings {
 /// reader must fill in the skipped fields.
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Settings")]
-pub(crate) struct StoredSettings {
+pub struct StoredSettings {
     seed: u64,
     peers: u32,
     topology: Topology,
@@ -71,7 +71,7 @@ pub enum StopRule {
 
 impl Settings {
     /// Removes nonexistent peers from the plan, and drops faults that are left without a target.
-    pub(crate) fn restrict(&mut self) {
+    pub fn restrict(&mut self) {
         self.plan.faults.retain_mut(|timed| {
             let is_nemesis = matches!(timed.fault, Fault::Nemesis(_));
             timed.fault.peers_mut().into_iter().all(|peers| {

@@ -27,13 +27,13 @@ use crate::steering::Steering;
 use buffer::Effect;
 use probe::Probe;
 
-pub(crate) mod activate;
-pub(crate) mod activity;
+pub mod activate;
+pub mod activity;
 mod announce;
-pub(crate) mod buffer;
+pub mod buffer;
 mod checks;
 mod churn;
-pub(crate) mod coverage;
+pub mod coverage;
 mod director_hooks;
 mod effects;
 mod fault_points;
@@ -43,7 +43,7 @@ pub(crate) mod guards;
 mod input;
 pub(crate) mod intercept;
 mod lifecycle;
-pub(crate) mod observer;
+pub mod observer;
 pub(crate) mod probe;
 pub(crate) mod sessions;
 
@@ -85,20 +85,20 @@ pub(crate) type CauseOf<P, F> = <<F as Layout<P>>::Recorder as Recording>::Cause
 pub(crate) type HeldEffect<P, F> = (Effect<P>, CauseOf<P, F>);
 
 /// A contiguous range of peers and their pending events.
-pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
+pub struct Shard<P: Protocol, F: Layout<P>> {
     pub(crate) shared: Arc<Shared>,
     /// The configuration, and the parameters from which it was built. The plan may change them.
     pub(crate) config: Arc<P::Config>,
     pub(crate) parameters: Parameters,
     /// The number of the first peer.
     pub(crate) first: u32,
-    pub(crate) cells: Vec<Cell<P>>,
+    pub cells: Vec<Cell<P>>,
     neighbors: Neighbors,
-    pub(crate) calendar: Calendar<EventOf<P, F>>,
+    pub calendar: Calendar<EventOf<P, F>>,
     /// The events sent to other shards in this window, indexed by destination shard.
     pub(crate) outgoing: Vec<Vec<(u64, EventOf<P, F>)>>,
     pub(crate) network: Network,
-    pub(crate) timeline: Vec<Arc<ScheduledFault>>,
+    pub timeline: Vec<Arc<ScheduledFault>>,
     /// For each timeline entry, whether it has been applied.
     pub(crate) happened: Vec<bool>,
     /// The number of applied timeline entries.
@@ -122,17 +122,17 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     /// Why the run cannot go on.
     pub(crate) failure: Option<Complaint>,
     /// Whether a handler's panic ends the run instead of unwinding.
-    pub(crate) catches_panics: bool,
+    pub catches_panics: bool,
     /// The number of short timers that each peer has set in the millisecond `short_timers_at`.
     short_timers: Sparse<u32>,
     short_timers_at: u64,
     /// Captures states and messages during a replay.
     pub(crate) probe: Option<Box<Probe<P>>>,
-    pub(crate) observer: Option<Box<dyn observer::Observer<P>>>,
-    pub(crate) monitor: Option<Box<InvariantMonitor<P>>>,
+    pub observer: Option<Box<dyn observer::Observer<P>>>,
+    pub monitor: Option<Box<InvariantMonitor<P>>>,
     pub(crate) intercepts: Sparse<intercept::Intercepts<EventOf<P, F>>>,
     open_delays: Vec<deferred::OpenDelay<EventOf<P, F>>>,
-    pub(crate) sessions: Option<Box<sessions::Sessions<EventOf<P, F>>>>,
+    pub sessions: Option<Box<sessions::Sessions<EventOf<P, F>>>>,
     pub(crate) fault_points: fault_points::FaultPoints,
     /// The time of the last [`Fault::Reseed`].
     reseeded_at: u64,
@@ -146,16 +146,16 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     /// The last time at which final reads or a graceful stop ended. They may outlast the time limit.
     pub(crate) overran_to: u64,
     /// See [`Fault::EventLimit`].
-    pub(crate) event_limit: u64,
+    pub event_limit: u64,
     pub(crate) director: Option<Box<dyn Steering>>,
     /// The time of the director's next wake-up.
     director_due: Option<u64>,
-    pub(crate) coverage: Option<Box<coverage::CoverageRecorder<P>>>,
-    pub(crate) activity: Option<Box<activity::ActivityRecorder>>,
-    pub(crate) assertions: crate::evidence::assertions::Assertions,
+    pub coverage: Option<Box<coverage::CoverageRecorder<P>>>,
+    pub activity: Option<Box<activity::ActivityRecorder>>,
+    pub assertions: crate::evidence::assertions::Assertions,
     /// If set, collects random losses, delays and duplicates as per-message faults. If a base latency is given, any
     /// transit time beyond it counts as a delay.
-    pub(crate) itemized: Option<(Vec<Timed>, Option<std::time::Duration>)>,
+    pub itemized: Option<(Vec<Timed>, Option<std::time::Duration>)>,
 }
 
 /// A shard's counters and digest.
@@ -269,7 +269,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     }
 
     /// Schedules the plan. Faults at time zero precede the first boot.
-    pub(crate) fn plan(&mut self, timeline: &[Arc<ScheduledFault>]) {
+    pub fn plan(&mut self, timeline: &[Arc<ScheduledFault>]) {
         for scheduled in timeline {
             self.add_fault(Arc::clone(scheduled));
         }
@@ -291,7 +291,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     }
 
     /// Copies the shard, without its probe, observer, monitor, and coverage and activity recorders.
-    pub(crate) fn duplicate(&self, clone: fn(&P) -> P) -> Self {
+    pub fn duplicate(&self, clone: fn(&P) -> P) -> Self {
         Self {
             shared: Arc::clone(&self.shared),
             config: Arc::clone(&self.config),
@@ -357,7 +357,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
 
     /// Processes all buckets before `end`, but not beyond `time_max`. The bucket of `time_max` stays open, because
     /// events may still be added to it.
-    pub(crate) fn run(&mut self, end: u64, time_max: u64) {
+    pub fn run(&mut self, end: u64, time_max: u64) {
         self.run_unless(end, time_max, &|| false);
     }
 

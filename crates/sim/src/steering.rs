@@ -56,23 +56,23 @@ impl std::hash::Hash for Kinds {
 
 /// A message on its way.
 #[derive(Clone, Copy)]
-pub(crate) struct InFlight {
-    pub(crate) from: u32,
-    pub(crate) to: u32,
-    pub(crate) kind: &'static str,
-    pub(crate) arrives: u64,
+pub struct InFlight {
+    pub from: u32,
+    pub to: u32,
+    pub kind: &'static str,
+    pub arrives: u64,
 }
 
 impl InFlight {
     /// Returns a fault that intercepts only this message, provided that it is applied at the message's arrival time.
-    pub(crate) fn intercept(self, action: Intercept) -> Fault {
+    pub fn intercept(self, action: Intercept) -> Fault {
         let messages = Messages { from: one(self.from), to: one(self.to), kind: Some(self.kind.into()) };
         Fault::Intercept { messages, action }
     }
 }
 
 /// Returns the set of just this peer.
-pub(crate) fn one(peer: u32) -> Peers {
+pub fn one(peer: u32) -> Peers {
     Peers::Numbers(vec![peer])
 }
 

@@ -6,7 +6,7 @@ mod encode;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use changes::changes;
+pub use changes::changes;
 pub use encode::{bytes_text, tree};
 
 /// A structured view of a value. Long lists, maps and strings are truncated.

@@ -60,7 +60,7 @@ pub use rumormill_assert::{always, fault_point, sometimes};
 pub use rumormill_check::workload;
 pub use rumormill_core::plan;
 pub use rumormill_core::property::Gap;
-pub use rumormill_sim::testing::{Failure, Summary};
+pub use rumormill_search::testing::{Failure, Summary};
 pub use search::{explore, explore_seed, replay};
 pub use tracing_core::LevelFilter;
 

@@ -9,7 +9,7 @@ use rumormill_core::property::{Property, World};
 use rumormill_core::{
     Context, Duration, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng, Seat, Value, Wire,
 };
-use rumormill_sim::search::{Budgets, Exhaustive, Search, Subject};
+use rumormill_search::{Budgets, Exhaustive, Search, Subject};
 use rumormill_sim::{Checks, Settings, Simulation};
 use rumormill_test_kit::scaled;
 use serde::{Deserialize, Serialize};

@@ -8,7 +8,7 @@ use rumormill_core::{
     Wire,
 };
 use rumormill_sim::Settings;
-use rumormill_sim::search::{Exhaustive, Gap, Search, Subject, Verdict};
+use rumormill_search::{Exhaustive, Gap, Search, Subject, Verdict};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

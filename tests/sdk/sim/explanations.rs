@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use rumormill_explain::explain;
+use rumormill_search::testing::run_and_assess;
 use rumormill_core::plan::{Fault, Intercept, Latency, Messages, Peers, Plan};
 use rumormill_core::property::{Monitor, Peer, Property, World};
 use rumormill_core::trace::{COMPLETED, Event};
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
-use rumormill_sim::search::{Counterexample, Finding, Search, Subject};
+use rumormill_search::{Counterexample, Finding, Search, Subject};
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Settings, StopRule};
 use serde::{Deserialize, Serialize};
@@ -143,7 +145,7 @@ fn shrunk(property: &str, settings: &Settings) -> Counterexample {
 #[test]
 fn safety_violation_is_reduced_to_necessary_steps() {
     let settings = settings(third_store(Intercept::DelayNext(ms(150))), &[11, 12, 13, 14]);
-    let story = subject("monotonic").explain(&settings, &|| false).unwrap().unwrap();
+    let story = explain(&subject("monotonic"), &settings, &|| false).unwrap().unwrap();
     let text = story.lines().join("\n").replace(&"x".repeat(300), "x");
     let steps: Vec<&str> = story.steps.iter().filter(|step| step.peer > 0).map(|step| &*step.summary).collect();
     assert_eq!(steps[..4], ["peer 1 starts", "peer 2 starts", "peer 1 is asked", "peer 1 is asked"], "{text}");
@@ -201,7 +203,7 @@ fn failure_reduction_keeps_the_timers_that_expire_leases() {
     let exclusive = |world: &World<'_, Lease>| world.peers().filter(|peer| peer.state.0).count() <= 1;
     let subject = Subject::new(vec![Property::always("exclusive", "one peer holds the lease", exclusive)]);
     let plan = Plan::default().with_fault(ms(320), Fault::Request { peers: Peers::Numbers(vec![2]), text: "4".into() });
-    let story = subject.explain(&settings(plan, &[1, 2, 3]), &|| false).unwrap().unwrap();
+    let story = explain(&subject, &settings(plan, &[1, 2, 3]), &|| false).unwrap().unwrap();
     assert_eq!(Vec::from_iter(story.steps.iter().map(|step| &step.input)), ["", "", "3", "4"]);
 }
 
@@ -254,8 +256,8 @@ fn a_short_explanation_skips_no_timer_and_shows_names_and_written_values() {
     let exclusive = |world: &World<'_, Loan>| world.peers().filter(|peer| peer.state.has_key).count() <= 1;
     let subject = Subject::new(vec![Property::always("exclusive", "one peer has the key", exclusive)]);
     let settings = Settings { peers: 2, ..settings(Plan::default(), &[]) };
-    let steps = subject.explain(&settings, &|| false).unwrap().unwrap().lines().join("\n");
-    let text = subject.run_and_assess(&settings).unwrap_err() + &steps;
+    let steps = explain(&subject, &settings, &|| false).unwrap().unwrap().lines().join("\n");
+    let text = run_and_assess(&subject, &settings).unwrap_err() + &steps;
     for part in [
         "violated at 500ms on owner",
         "borrower receives from owner",
@@ -270,13 +272,13 @@ fn a_short_explanation_skips_no_timer_and_shows_names_and_written_values() {
 
 #[test]
 fn passing_run_has_no_explanation() {
-    assert_eq!(subject("monotonic").explain(&settings(Plan::default(), &[1, 2]), &|| false), Ok(None));
+    assert_eq!(explain(&subject("monotonic"), &settings(Plan::default(), &[1, 2]), &|| false), Ok(None));
 }
 
 #[test]
 fn liveness_explanation_shows_the_lost_message() {
     let settings = settings(third_store(Intercept::DropNext), &[11, 12, 13]);
-    let story = subject("converges").explain(&settings, &|| false).unwrap().unwrap();
+    let story = explain(&subject("converges"), &settings, &|| false).unwrap().unwrap();
     let text = story.lines().join("\n");
     assert!(!story.is_sufficient && text.contains("to peer 2 (lost: dropped by the plan)"), "{text}");
     assert!(text.contains("Cause: at 0.305 s, drop the next \"Store\" message."), "{text}");

@@ -6,7 +6,7 @@ use rumormill_core::plan::{Fault, FaultKind, Nemesis, Plan};
 use rumormill_core::property::Property;
 use rumormill_core::trace::Event;
 use rumormill_core::{Context, Instant, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat};
-use rumormill_sim::search::{Finding, Search};
+use rumormill_search::{Finding, Search};
 use rumormill_sim::{Settings, Simulation};
 use serde::{Deserialize, Serialize};
 

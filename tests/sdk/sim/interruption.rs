@@ -7,7 +7,7 @@ use std::time::Duration;
 use rumormill_core::plan::{Latency, Plan};
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Topology};
 use rumormill_sim::Settings;
-use rumormill_sim::search::{Finding, Progress, Search};
+use rumormill_search::{Finding, Progress, Search};
 
 use crate::beacon::Beat;
 

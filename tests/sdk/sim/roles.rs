@@ -7,7 +7,7 @@ use rumormill_core::testing::{Effect, TestPeer};
 use rumormill_core::{
     Byzantine, Context, Duration, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Value, Wire, roles,
 };
-use rumormill_sim::search::{Counterexample, Finding, Search, Subject};
+use rumormill_search::{Counterexample, Finding, Search, Subject};
 use rumormill_sim::{Settings, Simulate, StopRule};
 use serde::{Deserialize, Serialize};
 

@@ -9,8 +9,8 @@ use rumormill_core::plan::{Fault, FaultKind, Nemesis, Plan};
 use rumormill_core::property::{Monitor, Property};
 use rumormill_core::trace::Event;
 use rumormill_core::{Context, Launch, Never, Outcome, ParameterError, Parameters, PeerId, Protocol, Seat, Topology};
-use rumormill_sim::search::{Counterexample, Finding, Progress, Search, Subject};
-use rumormill_sim::testing::replay;
+use rumormill_search::{Counterexample, Finding, Progress, Search, Subject};
+use rumormill_search::testing::{replay};
 use rumormill_sim::{Checks, Settings, Simulation, StopRule};
 
 use crate::beacon::Beat;
@@ -162,7 +162,7 @@ fn the_summary_reports_coverage_and_unreached_assertions() {
     assert!(summary.states[0].1 >= 2 && summary.assertions[0].1 >= 8, "{summary}");
     assert!(summary.to_string().ends_with("1 of 2 assertions reached\nnever reached: all are down"), "{summary}");
     let unbounded = Search::new::<Ladder<99>>(1..=u64::MAX, settings).time_budget(Some(Duration::ZERO));
-    assert_eq!(unbounded.check(), Err(rumormill_sim::testing::Failure::NoSeeds));
+    assert_eq!(unbounded.check(), Err(rumormill_search::testing::Failure::NoSeeds));
 }
 
 /// A trace property that always holds, and counts the calls of `end`.

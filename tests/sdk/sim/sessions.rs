@@ -6,7 +6,7 @@ use std::time::Duration;
 use rumormill_core::plan::{Conditions, Fault, Intercept, Messages, Nemesis, Peers, Plan};
 use rumormill_core::property::Property;
 use rumormill_core::{Context, Launch, Link, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
-use rumormill_sim::search::{Finding, Search, Subject};
+use rumormill_search::{Finding, Search, Subject};
 use rumormill_sim::{Settings, Simulation, StopRule};
 use rumormill_test_kit::scaled;
 use serde::{Deserialize, Serialize};

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::Outcome;
-use rumormill_sim::testing::Summary;
+use rumormill_search::testing::{Summary};
 use serde_json::{Value, json};
 
 use super::Job;

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use rumormill_core::facts::{Complaint, Symptom};
 use rumormill_fs::process::{Process, Signal};
-use rumormill_sim::lock_step::wire::{Check, Command, Greeting, Handle, LINE_BYTES_MAX, Octets, Query, Reply, VERSION};
+use rumormill_search::lock_step::wire::{Check, Command, Greeting, Handle, LINE_BYTES_MAX, Octets, Query, Reply, VERSION};
 use rumormill_supervisor::texts::excerpt;
 use rustix::event::PollFlags;
 use serde::Serialize;
@@ -380,7 +380,7 @@ impl Connection {
         let place =
             replies.find_map(|reply| if let Reply::Error(text) = reply { Some(format!("\n{text}")) } else { None });
         let advice = "if it needs longer, raise `timeout` in the experiment";
-        format!("{}; {advice}{}", rumormill_sim::lock_step::wire::HUNG, place.unwrap_or_default())
+        format!("{}; {advice}{}", rumormill_search::lock_step::wire::HUNG, place.unwrap_or_default())
     }
 
     /// Kills the child and returns the error. All later calls fail with the same error.

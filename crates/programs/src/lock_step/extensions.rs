@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rumormill_sim::lock_step::wire::{Check, Handle};
+use rumormill_search::lock_step::wire::{Check, Handle};
 use serde::{Deserialize, Serialize};
 
 use super::debugger::Input;

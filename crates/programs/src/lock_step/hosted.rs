@@ -8,7 +8,7 @@ use std::time::Duration;
 use rumormill_core::behaviour::Behaviour;
 use rumormill_core::facts::Complaint;
 use rumormill_core::{Context, ParameterError, Parameters, PeerId, Rng};
-use rumormill_sim::lock_step::wire::{Effect, Handle, Reply};
+use rumormill_search::lock_step::wire::{Effect, Handle, Reply};
 use rumormill_supervisor::{Code, Deployment, Installation, Reaction, Stimulus, Supervised};
 use serde::{Deserialize, Serialize};
 use serde_json::value::to_raw_value;

@@ -3,7 +3,7 @@
 
 use rumormill_core::{Measure, Wire};
 use rumormill_kernel::net::Packet;
-use rumormill_sim::lock_step::wire::{Description, Octets};
+use rumormill_search::lock_step::wire::{Description, Octets};
 use serde_json::value::to_raw_value;
 
 use super::values::Message;

@@ -14,8 +14,8 @@ use rumormill_core::{
     Announced, Announcement, Context, Duration, Init, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Rng,
     Signature,
 };
-use rumormill_sim::lock_step::wire::{Command, Disk, Effect, Handle, Octets, Query, Reply};
-use rumormill_sim::search::Identity;
+use rumormill_search::lock_step::wire::{Command, Disk, Effect, Handle, Octets, Query, Reply};
+use rumormill_sim::subject::{Identity};
 use rumormill_sim::tree::Tree;
 use rumormill_supervisor::texts::intern;
 use serde::{Serialize, Serializer};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rumormill_core::facts::Payload;
 use rumormill_core::{Measure, Wire};
-use rumormill_sim::lock_step::wire::{Command, Description, Effect, Hello, Reply};
+use rumormill_search::lock_step::wire::{Command, Description, Effect, Hello, Reply};
 use rumormill_supervisor::texts::intern;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;

@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use rumormill_sim::lock_step::wire::{Check, Handle};
+use rumormill_search::lock_step::wire::{Check, Handle};
 use serde::{Deserialize, Serialize};
 
 /// The property checks and coverage items that a child process evaluates after every activation.

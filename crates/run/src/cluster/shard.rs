@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use rumormill_core::Outcome;
 use rumormill_experiment::{Problem, Problems};
-use rumormill_sim::search::Part;
+use rumormill_search::{Part};
 use serde::{Deserialize, Serialize};
 
 use super::code::Code;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use rumormill_core::Outcome;
 use rumormill_core::explanation::{Explanation, Names, SCREEN_LINES, WIDTH};
-use rumormill_sim::search::{Counterexample, Tally};
+use rumormill_search::{Counterexample, Tally};
 use rumormill_trace::Violation;
 use serde::Serialize;
 

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use rumormill_experiment::{Experiment, Problem, Problems, ProgramKind};
 use rumormill_sim::Settings;
-use rumormill_sim::search::{Case, Counterexample, TablePlan, Search, Subject};
+use rumormill_search::{Case, Counterexample, TablePlan, Search, Subject};
 
 use super::SearchRequest;
 use super::progress::Unshrunk;
@@ -173,7 +173,7 @@ impl Prepared {
         let file = self.save_run(&run, folder)?;
         let test = match self.protocol.test_line(&file.with_extension("")) {
             Some(line) => line,
-            None => self.subject()?.test_line(&file.with_extension("json")),
+            None => rumormill_search::test_line(self.subject()?.type_name, &file.with_extension("json")),
         };
         Ok((file, test))
     }

@@ -7,7 +7,7 @@ use std::sync::{Once, PoisonError};
 use rumormill_core::Outcome;
 use rumormill_core::facts::quotation::without_output;
 use rumormill_experiment::{Problem, ProgramKind};
-use rumormill_sim::search::{Cause, Progress, Search, Table};
+use rumormill_search::{Cause, Progress, Search, Table};
 use rumormill_sim::{Report, Settings};
 
 use super::prepared::NO_FAULT;
@@ -93,7 +93,7 @@ impl Prepared {
         if !self.runs_whole_programs() {
             return None;
         }
-        let json = self.subject().ok()?.case_of(settings, report);
+        let json = rumormill_search::Case::json_of(&self.subject().ok()?, settings, report);
         let ends = ending_of(report);
         let run = Run { json: &json, ends: &ends, explanation: &[], is_unshrunk: true };
         let file = self.save_run(&run, &self.request.failures);

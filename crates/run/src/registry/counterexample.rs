@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 use rumormill_core::Parameters;
 use rumormill_experiment::{Experiment, Gallery, Problem, Program, ProgramKind, Setup, Stop, read_text};
-use rumormill_sim::search::{CargoTest, Case};
+use rumormill_search::{CargoTest, Case};
 use rumormill_sim::{Settings, StopRule};
 
 use super::{Runnable, own_projects};

@@ -25,7 +25,7 @@ use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Pro
 use rumormill_experiment::Program;
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::inquiry::{Answer, Inquiry};
-use rumormill_sim::search::{Assessment, Subject};
+use rumormill_search::{Assessment, Subject};
 use rumormill_sim::{Checks, Report, Settings, SettingsError, Simulate, Simulation, Status};
 use serde::Serialize;
 
@@ -190,7 +190,7 @@ pub trait Runnable: Send + Sync {
 
     /// Returns the code that its programs have reached in the searches so far.
     #[doc(hidden)]
-    fn code_reached(&self) -> rumormill_sim::search::CodeReached {
+    fn code_reached(&self) -> rumormill_sim::subject::code::CodeReached {
         Default::default()
     }
 

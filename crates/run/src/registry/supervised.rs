@@ -15,7 +15,8 @@ use rumormill_images::{Cache, Image};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::inquiry::{Answer, Inquiry};
 use rumormill_programs::lock_step::{TIMEOUT, intern};
-use rumormill_sim::search::{Subject, shell_word};
+use rumormill_search::{Subject};
+use rumormill_core::escape::{shell_word};
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
 use rumormill_supervisor::{
@@ -458,7 +459,7 @@ impl Runnable for Entry {
         self.programs.snapshot_obstacles()
     }
 
-    fn code_reached(&self) -> rumormill_sim::search::CodeReached {
+    fn code_reached(&self) -> rumormill_sim::subject::code::CodeReached {
         self.programs.code_reached()
     }
 

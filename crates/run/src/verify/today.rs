@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use rumormill_experiment::{Experiment, Gallery, Problem, Problems, Program, Values};
-use rumormill_sim::search::Round;
+use rumormill_core::plan::{Round};
 use serde_json::Value;
 
 use super::{Task, Verified};

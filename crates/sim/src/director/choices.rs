@@ -39,7 +39,7 @@ use targets::Targets;
 use triggers::Trigger;
 
 pub(super) use captures::Capture;
-pub(crate) use moves::Family;
+pub use moves::Family;
 pub(super) use moves::LEEWAY;
 pub(super) use scope::Scope;
 

@@ -15,7 +15,7 @@ const POLL: u64 = 100_000_000;
 
 /// The wait for the services' recovery, and the history of their health.
 #[derive(Clone)]
-pub(crate) struct Recovery {
+pub struct Recovery {
     within: Duration,
     /// Whether the hosts know that the faults have ended.
     pub has_begun: bool,

@@ -17,19 +17,19 @@ const SAMPLES_MAX: usize = 4096;
 
 /// One visit that stands for all of a run's visits with the same `key`.
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Sample {
-    pub(crate) site: Site,
-    pub(crate) time: u64,
-    pub(crate) peer: u32,
+pub struct Sample {
+    pub site: Site,
+    pub time: u64,
+    pub peer: u32,
     /// A hash of the site and of the host's previous one, which tells a reply after a sync from one before it.
-    pub(crate) key: u64,
+    pub key: u64,
     /// The number of visits with this key.
-    pub(crate) count: u64,
+    pub count: u64,
 }
 
 /// A sample of a run's visits.
 #[derive(Clone, Default)]
-pub(crate) struct Survey {
+pub struct Survey {
     samples: BTreeMap<u64, Sample>,
     /// The hash of each host's last site.
     last_sites: BTreeMap<u32, u64>,
@@ -65,7 +65,7 @@ impl Survey {
     }
 
     /// Takes the samples since the last call.
-    pub(crate) fn take(&mut self) -> Vec<Sample> {
+    pub fn take(&mut self) -> Vec<Sample> {
         std::mem::take(&mut self.samples).into_values().collect()
     }
 }

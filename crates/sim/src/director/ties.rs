@@ -23,7 +23,7 @@ const EXTRA_WAIT: u64 = 50_000_000;
 /// An event that an entry can follow.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Cue {
+pub enum Cue {
     Wrote {
         peer: u32,
     },
@@ -55,7 +55,7 @@ pub(crate) enum Cue {
 }
 
 /// The cues of a run with their times, in order.
-pub(crate) type Heard = Vec<(u64, Cue)>;
+pub type Heard = Vec<(u64, Cue)>;
 
 impl Cue {
     /// Returns the cue for a peer's signal. `flight` is the message that the peer sent, unless that is already lost.
@@ -138,7 +138,7 @@ fn cue_to_follow<'a>(fault: &Fault, cues: &'a [(u64, Cue)], settings: &Settings)
 
 /// The time of an entry, relative to a cue.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Tie {
+pub struct Tie {
     /// The time of the entry in the original plan.
     #[serde(rename = "entry_at")]
     pub at: Duration,
@@ -152,7 +152,7 @@ pub(crate) struct Tie {
 
 impl Tie {
     /// Ties an entry to one of the cues between `since`, the time of the previous entry, and its own time.
-    pub(crate) fn of(entry: &Timed, since: u64, heard: &Heard, settings: &Settings) -> Option<Self> {
+    pub fn of(entry: &Timed, since: u64, heard: &Heard, settings: &Settings) -> Option<Self> {
         let Timed { at, fault } = entry;
         if fault.is_scaffolding() {
             return None;
@@ -169,20 +169,20 @@ impl Tie {
     }
 
     /// Returns the tie of an entry whose gap is now `new` instead of `old`.
-    pub(crate) fn scaled(&self, new: u64, old: u64) -> Self {
+    pub fn scaled(&self, new: u64, old: u64) -> Self {
         let lag = self.lag.as_nanos() * u128::from(new) / u128::from(old.max(1));
         Self { lag: Duration::from_nanos(lag as u64), ..self.clone() }
     }
 
     /// Whether the tie still holds when the entries before it change.
-    pub(crate) const fn needs_no_count(&self) -> bool {
+    pub const fn needs_no_count(&self) -> bool {
         self.after.is_unique()
     }
 }
 
 /// An entry that has yet to be applied.
 #[derive(Clone)]
-pub(crate) struct Pending {
+pub struct Pending {
     pub fault: Fault,
     /// The planned time since the previous entry, in nanoseconds. A tie overrides it.
     pub gap: u64,
@@ -191,7 +191,7 @@ pub(crate) struct Pending {
 
 /// Applies the entries of a plan one after another, each when its cue has come or its wait is over.
 #[derive(Clone)]
-pub(crate) struct Follower {
+pub struct Follower {
     pending: VecDeque<Pending>,
     /// The time of the previous entry.
     since: u64,
@@ -209,7 +209,7 @@ pub(crate) struct Follower {
 
 impl Follower {
     /// Creates a follower whose first entry is timed from `since`. `cues` are those that the entries have followed.
-    pub(crate) fn new(pending: Vec<Pending>, since: u64, slack: u64, cues: Vec<Cue>) -> Self {
+    pub fn new(pending: Vec<Pending>, since: u64, slack: u64, cues: Vec<Cue>) -> Self {
         let mut follower = Self {
             pending: pending.into(),
             since,

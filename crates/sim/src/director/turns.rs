@@ -15,7 +15,7 @@ use crate::steering::Aimed;
 /// How a run goes on after a turn.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Style {
+pub enum Style {
     /// Like the plain run of a seed, which has not branched.
     #[default]
     Seed,
@@ -27,26 +27,26 @@ pub(crate) enum Style {
 
 /// A branch point: the moment from which a run draws its faults and calls from a new seed.
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub(crate) struct Turn {
+pub struct Turn {
     /// The time of the turn. A turn without a `visit` follows all events of this time.
-    pub(crate) time: u64,
+    pub time: u64,
     /// The seed of all random decisions after the turn.
-    pub(crate) seed: u64,
+    pub seed: u64,
     /// The peer that has just done something rare. The first choice happens there and then.
-    pub(crate) peer: Option<u32>,
+    pub peer: Option<u32>,
     /// The site that `peer` visits at `time`, if the turn happens at that visit.
-    pub(crate) visit: Option<Site>,
+    pub visit: Option<Site>,
     /// The family of the first fault.
-    pub(crate) lead: Option<Family>,
+    pub lead: Option<Family>,
     /// A timeout that the program has set, in nanoseconds.
-    pub(crate) timeout: Option<u64>,
-    pub(crate) style: Style,
+    pub timeout: Option<u64>,
+    pub style: Style,
 }
 
 impl Turn {
     /// Returns the time up to which a run is simulated before its director gets the turn. The director must know a
     /// turn at a visit before that visit happens.
-    pub(crate) fn due(&self) -> u64 {
+    pub fn due(&self) -> u64 {
         if self.visit.is_some() { self.time.saturating_sub(1) } else { self.time }
     }
 
@@ -57,7 +57,7 @@ impl Turn {
 
 impl Director {
     /// Takes a turn now, or keeps it until its visit if it has one.
-    pub(crate) fn expect(&mut self, turn: &Turn) {
+    pub fn expect(&mut self, turn: &Turn) {
         if turn.visit.is_some() {
             self.next_turn = Some(turn.clone());
         } else {
@@ -94,7 +94,7 @@ impl Director {
     }
 
     /// Returns the candidates for [`Turn::lead`], each with a weight. A family can come several times.
-    pub(crate) fn leads(&self) -> Vec<(Family, u32)> {
+    pub fn leads(&self) -> Vec<(Family, u32)> {
         self.nemeses.iter().flat_map(|nemesis| nemesis.scope.families()).collect()
     }
 

@@ -21,7 +21,7 @@ fn evidence_of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> impl Iterator<
 }
 
 /// Returns the totals of a run that has recorded its activity.
-pub(crate) fn totals_of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> Summary {
+pub fn totals_of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> Summary {
     let report = run.report();
     let mut activity = activity_of(&run.shards, report.virtual_time.is_zero());
     activity.virtual_time = report.virtual_time;
@@ -57,7 +57,7 @@ fn late_fault(settings: &Settings, has_director: bool) -> Option<(Duration, Dura
 }
 
 impl Assessment {
-    pub(crate) fn of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> Self {
+    pub fn of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> Self {
         let mut summary = totals_of(run);
         let mut witnessed = Witnessed::default();
         witnessed.add(run);
@@ -75,7 +75,7 @@ impl Assessment {
 }
 
 impl Witnessed {
-    pub(crate) fn add<P: Simulable, F: Layout<P>>(&mut self, run: &Engine<P, F>) {
+    pub fn add<P: Simulable, F: Layout<P>>(&mut self, run: &Engine<P, F>) {
         let has_template = run.shards[0].director.as_ref().is_some_and(|director| director.has_template());
         if has_template {
             self.add_faults(run);
@@ -99,7 +99,6 @@ impl Witnessed {
         }
         self.late_fault = self.late_fault.or_else(|| late_fault(&run.settings, run.shards[0].director.is_some()));
         if let Some((name, why)) = run.shards[0].monitor.as_ref().and_then(|monitor| monitor.undecided.first()) {
-            let name = name;
             let seed = run.settings.seed;
             self.undecided.get_or_insert_with(|| format!("{name} is undecided in a run of seed {seed}: {why}"));
         }

@@ -28,7 +28,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     }
 
     /// Whether the run would pass if its plan ended now.
-    pub(crate) fn could_pass_now(&self) -> bool {
+    pub fn could_pass_now(&self) -> bool {
         let shard = &self.shards[0];
         let all_peers = AllPeers(&self.shards);
         let world =
@@ -59,7 +59,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     }
 
     /// Runs the final property checks. A violation overrides the outcome `Completed` or `TimeLimit`.
-    pub(crate) fn check_end(&mut self, sink: &mut dyn FnMut(&TraceEvent)) {
+    pub fn check_end(&mut self, sink: &mut dyn FnMut(&TraceEvent)) {
         let Some(mut monitor) = self.shards[0].monitor.take() else { return };
         let known = monitor.violations.len();
         if let Some(Outcome::Completed | Outcome::TimeLimit) = self.scheduler.ended {

@@ -15,7 +15,7 @@ use crate::recording::Tracing;
 use crate::{Found, Inspection, Report, SettingsError, Status};
 
 /// The engine operations that are independent of the protocol's types.
-pub(crate) trait Control: Send {
+pub trait Control: Send {
     /// Advances as far as possible without passing `until`. Returns the outcome if the run has ended.
     fn advance(&mut self, until: Instant, sink: &mut dyn FnMut(&TraceEvent)) -> Option<Outcome>;
     /// Switches the recorder to counting trace events without recording them.
@@ -46,7 +46,7 @@ pub(crate) trait Control: Send {
 }
 
 /// An engine for `P`, whatever its event layout and recorder.
-pub(crate) trait TypedControl<P: Protocol>: Control {
+pub trait TypedControl<P: Protocol>: Control {
     fn request(&mut self, peerid: u32, request: P::Request);
     fn state(&self, peerid: u32) -> Option<&P>;
     /// Starts saving a copy of this peer's state before each activation.
@@ -63,9 +63,9 @@ pub(crate) trait TypedControl<P: Protocol>: Control {
 }
 
 /// The event layout of the type-erased engine. Its messages and timers are already boxed, so they are stored inline.
-pub(crate) type ErasedLayout<R> = Shape<Inline<dynamic::Message>, Inline<dynamic::Timer>, R>;
+pub type ErasedLayout<R> = Shape<Inline<dynamic::Message>, Inline<dynamic::Timer>, R>;
 
 const _: () = assert!(fits::<Inline<dynamic::Message>, Inline<dynamic::Timer>>());
 
 /// The type-erased engine that can record a trace and check properties.
-pub(crate) type CheckedEngine = Engine<Dynamic, ErasedLayout<Tracing>>;
+pub type CheckedEngine = Engine<Dynamic, ErasedLayout<Tracing>>;

@@ -43,7 +43,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     }
 
     /// Returns a plan that repeats the run without a director. The calls of the final reads are then requests.
-    pub(crate) fn scripted_plan(&self) -> Plan {
+    pub fn scripted_plan(&self) -> Plan {
         let mut plan = self.plan_so_far(true);
         for timed in &mut plan.faults {
             if let Fault::FinalReads(FinalReads { peers, .. }) | Fault::AwaitReady { peers } = &mut timed.fault {
@@ -59,7 +59,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     }
 
     /// Returns the faults and requests that were due after the end, matched no peer, or waited in vain for their trigger.
-    pub(crate) fn unapplied_faults(&self) -> Vec<Timed> {
+    pub fn unapplied_faults(&self) -> Vec<Timed> {
         let shard = &self.shards[0];
         let late = shard.timeline.iter().zip(&shard.happened).filter(|(_, happened)| !**happened);
         let aimed = shard.director.iter().flat_map(|director| director.unapplied());

@@ -79,7 +79,7 @@ pub enum LoadError {
 
 /// The protocol-independent part of a saved run. The body, with peer states and events, follows it.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Head {
+pub struct Head {
     #[serde(with = "crate::settings::StoredSettings")]
     pub(crate) settings: Settings,
     pub(crate) scheduler: Scheduler,
@@ -106,14 +106,14 @@ pub(crate) struct Head {
 
 /// Each peer's write-behind queue and active intercept rules (as timeline indices).
 #[derive(Default, Serialize, Deserialize)]
-pub(crate) struct Pending {
+pub struct Pending {
     pub(crate) writes: BTreeMap<u32, Behind>,
     pub(crate) intercepts: BTreeMap<u32, Vec<u32>>,
 }
 
 /// The protocol-specific part of a saved run. `S` is a peer's state and `D` the durable contents of a disk.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Body<S, M, T, D> {
+pub struct Body<S, M, T, D> {
     pub(crate) states: Vec<S>,
     pub(crate) events: Vec<(u64, StoredEvent<M, T>)>,
     pub(crate) disks: Vec<StoredDisk<M, D>>,

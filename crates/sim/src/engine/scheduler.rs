@@ -10,7 +10,7 @@ use crate::settings::{Settings, StopRule};
 
 /// The virtual time, current window and outcome of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Scheduler {
+pub struct Scheduler {
     /// The width of a window in buckets.
     width: u64,
     time_limit: u64,
@@ -20,8 +20,8 @@ pub(crate) struct Scheduler {
     /// If the run was paused mid-window, the bucket at which that window ends (exclusive). Termination is checked only
     /// between windows; otherwise the outcome would depend on where the run was paused.
     window: Option<u64>,
-    pub(crate) ended: Option<Outcome>,
-    pub(crate) ended_at: Option<u64>,
+    pub ended: Option<Outcome>,
+    pub ended_at: Option<u64>,
     /// Whether all peers are permanently down.
     #[serde(rename = "deserted")]
     all_down: bool,

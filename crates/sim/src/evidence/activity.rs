@@ -155,7 +155,7 @@ impl Activity {
         self.operations.entry(if has_room { kind } else { "other" }.into()).or_default()
     }
 
-    pub(crate) fn add(&mut self, other: &Self) {
+    pub fn add(&mut self, other: &Self) {
         self.virtual_time = self.virtual_time.saturating_add(other.virtual_time);
         self.handlers.start += other.handlers.start;
         self.handlers.message += other.handlers.message;

@@ -15,7 +15,7 @@ const NAMED_MAX: usize = 5;
 const AWAIT: &str = "await ";
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Assertions(BTreeMap<String, Count>);
+pub struct Assertions(BTreeMap<String, Count>);
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 struct Count {
@@ -41,7 +41,7 @@ impl Assertions {
         }
     }
 
-    pub(crate) fn has(&self, name: &str) -> bool {
+    pub fn has(&self, name: &str) -> bool {
         self.0.contains_key(name)
     }
 
@@ -68,7 +68,7 @@ impl Assertions {
     }
 
     /// Lists them in a summary of whole programs, which mentions their property only if it has checked something.
-    pub(crate) fn report_to(&self, summary: &mut Summary) {
+    pub fn report_to(&self, summary: &mut Summary) {
         let named = self.0.iter().filter(|(name, _)| *name != ANY_CHECK);
         summary.assertions.extend(named.map(|(name, count)| (&*name.clone().leak(), count.runs)));
         summary.states.retain(|state| *state != (ASSERTIONS, 0));

@@ -9,7 +9,6 @@ use super::Activity;
 
 /// Totals over the runs of a search. Messages, crashes and faults are counted for the seeds that passed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Summary {
     /// Seeds that passed.
     pub seeds: u64,
@@ -91,13 +90,13 @@ impl Summary {
     }
 
     /// Returns the counters that are summed across runs.
-    pub(crate) fn totals(&mut self) -> [&mut u64; 9] {
+    pub fn totals(&mut self) -> [&mut u64; 9] {
         let Self { seeds, branches, events, sent, dropped, crashes, faults_planned, faults_applied, abandoned, .. } =
             self;
         [seeds, branches, events, sent, dropped, crashes, faults_planned, faults_applied, abandoned]
     }
 
-    pub(crate) fn add(&mut self, other: &mut Self) {
+    pub fn add(&mut self, other: &mut Self) {
         self.totals().into_iter().zip(other.totals()).for_each(|(sum, count)| *sum += *count);
         self.activity.add(&other.activity);
     }

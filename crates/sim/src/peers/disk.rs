@@ -9,14 +9,14 @@ use serde::{Deserialize, Serialize};
 use crate::limits::HELD_PER_PEER;
 
 /// A key and its new value. `None` removes the key.
-pub(crate) type Write = (Vec<u8>, Option<Vec<u8>>);
+pub type Write = (Vec<u8>, Option<Vec<u8>>);
 
 /// The write-behind queue: one batch per activation, with the time at which it becomes durable.
 pub(crate) type Behind = VecDeque<(u64, Vec<Write>)>;
 
 /// A peer's disk. `W` is the type of the effects that wait for writes.
 #[derive(Clone)]
-pub(crate) struct Disk<W> {
+pub struct Disk<W> {
     durable: BTreeMap<Vec<u8>, Vec<u8>>,
     /// Writes that block later effects until they are durable, and the effects queued behind them, in order.
     outbox: VecDeque<Held<W>>,
@@ -42,7 +42,7 @@ pub(crate) struct FaultState {
 
 /// A pending write batch, or an effect that waits for earlier writes.
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) enum Held<W> {
+pub enum Held<W> {
     /// The writes of one activation.
     Writes {
         durable_at: u64,
@@ -233,7 +233,7 @@ impl<W> Disk<W> {
     }
 
     /// Restores a disk from a snapshot.
-    pub(crate) fn restore(durable: BTreeMap<Vec<u8>, Vec<u8>>, outbox: impl IntoIterator<Item = Held<W>>) -> Self {
+    pub fn restore(durable: BTreeMap<Vec<u8>, Vec<u8>>, outbox: impl IntoIterator<Item = Held<W>>) -> Self {
         Self { durable, outbox: outbox.into_iter().collect(), ..Self::default() }
     }
 }

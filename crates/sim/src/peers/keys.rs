@@ -9,7 +9,7 @@ use rumormill_core::{PeerId, Signature};
 const CACHE_SLOTS: usize = 1 << 14;
 
 /// The keys of all peers, derived lazily. A run without signatures derives none.
-pub(crate) struct Keys {
+pub struct Keys {
     seed: u64,
     peers: u32,
     made: OnceLock<Box<[OnceLock<SigningKey>]>>,
@@ -19,7 +19,7 @@ pub(crate) struct Keys {
 }
 
 impl Keys {
-    pub(crate) fn new(seed: u64, peers: u32) -> Self {
+    pub fn new(seed: u64, peers: u32) -> Self {
         Self { seed, peers, made: OnceLock::new(), verified: Mutex::default() }
     }
 

@@ -10,7 +10,7 @@ use crate::digest::hash_bytes;
 
 /// The targets of a shard's peers. There are few, so lookup is linear.
 #[derive(Clone)]
-pub(crate) struct Targets {
+pub struct Targets {
     peers: usize,
     all: Vec<Target>,
 }
@@ -37,7 +37,7 @@ pub(crate) enum TargetState {
 }
 
 impl Targets {
-    pub(crate) fn new(peers: u32) -> Self {
+    pub fn new(peers: u32) -> Self {
         Self { peers: peers as usize, all: Vec::new() }
     }
 

@@ -19,10 +19,10 @@ use crate::recording::{Kinds, Recording};
 const END_DELAY: u64 = 250_000_000;
 
 /// The time, peer and cause of an activation.
-pub(crate) struct Trigger<C> {
-    pub(crate) time: u64,
-    pub(crate) index: usize,
-    pub(crate) cause: C,
+pub struct Trigger<C> {
+    pub time: u64,
+    pub index: usize,
+    pub cause: C,
 }
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
@@ -203,7 +203,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     }
 
     #[inline]
-    pub(crate) fn deliver(&mut self, trigger: Trigger<CauseOf<P, F>>, from: u32, message: P::Message) {
+    pub fn deliver(&mut self, trigger: Trigger<CauseOf<P, F>>, from: u32, message: P::Message) {
         self.tally.messages.delivered += 1;
         self.notify(&trigger, Hook::Message(from, &message));
         let trigger = self.record_delivery(trigger, from, &message);
@@ -213,7 +213,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     }
 
     #[inline]
-    pub(crate) fn fire(&mut self, trigger: Trigger<CauseOf<P, F>>, timer: F::Timer) {
+    pub fn fire(&mut self, trigger: Trigger<CauseOf<P, F>>, timer: F::Timer) {
         self.notify(&trigger, Hook::Timer(timer.value()));
         let trigger = self.record_timer(trigger, timer.value());
         self.activate(trigger, Entry::Timer, (0, ""), |state, cx| state.on_timer(cx, timer.release()));

@@ -18,7 +18,7 @@ use crate::evidence::{Activity, Handlers, Runs};
 use crate::peers::UP;
 
 #[derive(Default)]
-pub(crate) struct ActivityRecorder {
+pub struct ActivityRecorder {
     handlers: Handlers,
     calls: Table,
     /// The operations that peers initiated themselves, as opposed to client calls.
@@ -117,7 +117,7 @@ impl ActivityRecorder {
 }
 
 /// Returns the activity of a run with these shards, apart from its time and the verdicts of its properties.
-pub(crate) fn activity_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>], has_ended_at_zero: bool) -> Activity {
+pub fn activity_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>], has_ended_at_zero: bool) -> Activity {
     let (first, mut activity) = (&shards[0], Activity::default());
     // Prefer client calls if there are any, because peer-initiated operations are then only parts of those calls.
     let has_calls = first.activity.as_ref().is_some_and(|it| !it.calls.activity.operations.is_empty());
@@ -168,7 +168,7 @@ pub(crate) fn activity_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>], ha
 }
 
 /// Returns the names that the peers of these shards have given themselves.
-pub(crate) fn names_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>]) -> Names {
+pub fn names_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>]) -> Names {
     let mut names = Names::default();
     let recorders = shards.iter().filter_map(|shard| shard.activity.as_ref());
     recorders.flat_map(|recorder| recorder.names.iter()).for_each(|(peer, name)| names.insert(peer, name));
@@ -176,6 +176,6 @@ pub(crate) fn names_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>]) -> Na
 }
 
 /// Returns whether an entry of a plan counts as a fault.
-pub(crate) fn is_disturbance(fault: &Fault) -> bool {
+pub fn is_disturbance(fault: &Fault) -> bool {
     !fault.is_scaffolding() && !matches!(fault, Fault::Request { .. })
 }

@@ -25,7 +25,7 @@ use crate::recording::{Kinds, name_of, text_of, text_of_arguments};
 ///
 /// Effects are buffered during the activation and applied after it. Only then is it known whether the activation wrote
 /// to disk, in which case they must wait until the write is durable.
-pub(crate) enum Effect<P: Protocol> {
+pub enum Effect<P: Protocol> {
     Send {
         to: PeerId,
         message: P::Message,
@@ -71,7 +71,7 @@ impl<P: Protocol> Clone for Effect<P> {
 }
 
 /// Collects the effects of one activation.
-pub(crate) struct EffectBuffer<'a, P: Protocol, const RECORDING: bool> {
+pub struct EffectBuffer<'a, P: Protocol, const RECORDING: bool> {
     pub(crate) effects: &'a mut Vec<Effect<P>>,
     pub(crate) targets: &'a mut Targets,
     /// Whether the activation wrote to disk.
@@ -82,7 +82,7 @@ pub(crate) struct EffectBuffer<'a, P: Protocol, const RECORDING: bool> {
 
 impl<'a, P: Protocol, const RECORDING: bool> EffectBuffer<'a, P, RECORDING> {
     #[inline]
-    pub(crate) fn new(effects: &'a mut Vec<Effect<P>>, targets: &'a mut Targets, kinds: Kinds) -> Self {
+    pub fn new(effects: &'a mut Vec<Effect<P>>, targets: &'a mut Targets, kinds: Kinds) -> Self {
         Self { effects, targets, wrote: false, kinds }
     }
 
@@ -202,23 +202,23 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
 }
 
 /// Provides signing, disk reads and fault points to one activation.
-pub(crate) struct ShardHost<'a, W> {
-    pub(crate) keys: &'a Keys,
-    pub(crate) disks: &'a Sparse<Disk<W>>,
-    pub(crate) first: u32,
-    pub(crate) peers: u32,
-    pub(crate) fault_point: &'a dyn Fn(&str) -> bool,
-    pub(crate) watched_sites: &'a dyn Fn() -> SiteSet,
-    pub(crate) visit_site: &'a dyn Fn(&Site) -> Option<Strike>,
-    pub(crate) clock_steps: &'a dyn Fn() -> i64,
-    pub(crate) command: &'a dyn Fn() -> Option<Vec<String>>,
+pub struct ShardHost<'a, W> {
+    pub keys: &'a Keys,
+    pub disks: &'a Sparse<Disk<W>>,
+    pub first: u32,
+    pub peers: u32,
+    pub fault_point: &'a dyn Fn(&str) -> bool,
+    pub watched_sites: &'a dyn Fn() -> SiteSet,
+    pub visit_site: &'a dyn Fn(&Site) -> Option<Strike>,
+    pub clock_steps: &'a dyn Fn() -> i64,
+    pub command: &'a dyn Fn() -> Option<Vec<String>>,
     /// Whether the handler has read its disk.
-    pub(crate) has_read: Cell<bool>,
-    pub(crate) situation: Situation,
+    pub has_read: Cell<bool>,
+    pub situation: Situation,
     /// Set when the handler delays its graceful stop.
-    pub(crate) delays_stop: &'a Cell<bool>,
-    pub(crate) delay_end: &'a dyn Fn(),
-    pub(crate) is_past_end: bool,
+    pub delays_stop: &'a Cell<bool>,
+    pub delay_end: &'a dyn Fn(),
+    pub is_past_end: bool,
 }
 
 impl<W> ShardHost<'_, W> {

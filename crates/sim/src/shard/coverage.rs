@@ -27,17 +27,17 @@ const TIMEOUT_MIN: u64 = 5_000_000;
 
 /// The first time that a run reached a given value of a coverage item.
 #[derive(Clone, Copy, serde::Serialize, serde::Deserialize)]
-pub(crate) struct Hit {
+pub struct Hit {
     /// The coverage item's 1-based position in the protocol's list, or 0 for message orderings. Changes of fields
     /// come after the list.
-    pub(crate) item: usize,
+    pub item: usize,
     /// A hash of the item and its value.
-    pub(crate) key: u64,
-    pub(crate) time: u64,
+    pub key: u64,
+    pub time: u64,
     /// The peer that was activated.
-    pub(crate) peer: u32,
+    pub peer: u32,
     /// A measure of how complex the run was up to this point. It grows with the numbers of events and faults.
-    pub(crate) cost: u64,
+    pub cost: u64,
 }
 
 impl Hit {
@@ -46,31 +46,31 @@ impl Hit {
     }
 
     /// The inverse of [`Hit::key_of`].
-    pub(crate) fn value_of(item: usize, key: u64) -> u64 {
+    pub fn value_of(item: usize, key: u64) -> u64 {
         key.wrapping_sub(mix(item as u64))
     }
 }
 
-pub(crate) struct CoverageRecorder<P: Protocol> {
+pub struct CoverageRecorder<P: Protocol> {
     items: Arc<[Coverage<P>]>,
     /// For each peer, hashes of the last state that it entered and of its last step.
     last: Vec<(u64, u64)>,
-    pub(crate) fields: Option<FieldChanges<P>>,
+    pub fields: Option<FieldChanges<P>>,
     /// Returns the work of a peer since its start, if its activations differ much in that. And the last such readings.
     pub(crate) gauge: Option<fn(&P) -> u64>,
     readings: Vec<u64>,
     seen: Sparse<()>,
-    pub(crate) hits: Vec<Hit>,
+    pub hits: Vec<Hit>,
     /// One timeout of each [`magnitude`] that the peers have set.
-    pub(crate) timeouts: Vec<u64>,
+    pub timeouts: Vec<u64>,
     /// A measure of the CPU time, which is the same on every machine.
-    pub(crate) work: u64,
+    pub work: u64,
     /// Whether it records nothing but the work.
-    pub(crate) is_paused: bool,
+    pub is_paused: bool,
 }
 
 /// Returns the same number for timeouts that differ by little, such as by a random jitter.
-pub(crate) const fn magnitude(timeout: u64) -> u64 {
+pub const fn magnitude(timeout: u64) -> u64 {
     let shift = (timeout | 4).ilog2() - 2;
     timeout >> shift << shift
 }
@@ -93,7 +93,7 @@ impl<P: Protocol> CoverageRecorder<P> {
     }
 
     /// Returns a coverage recorder for a branch of this run, with no hits recorded yet.
-    pub(crate) fn fork(&self) -> Self {
+    pub fn fork(&self) -> Self {
         Self {
             last: self.last.clone(),
             gauge: self.gauge,

@@ -112,7 +112,7 @@ impl<P: Simulable, F: Layout<P>> RunView for Shard<P, F> {
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Returns the entries of the timeline that have been applied.
-    pub(crate) fn applied(&self) -> impl Iterator<Item = &ScheduledFault> {
+    pub fn applied(&self) -> impl Iterator<Item = &ScheduledFault> {
         self.timeline.iter().zip(&self.happened).filter(|(_, happened)| **happened).map(|(entry, _)| &**entry)
     }
 

@@ -23,7 +23,7 @@ use crate::recording::Recording;
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Applies the fault at this timeline index, and returns its trace event.
-    pub(crate) fn fault(&mut self, time: u64, place: usize) -> CauseOf<P, F> {
+    pub fn fault(&mut self, time: u64, place: usize) -> CauseOf<P, F> {
         let scheduled = Arc::clone(&self.timeline[place]);
         let cause = self.record_fault(time, place);
         let is_scripted = self.notify(&Trigger { time, index: 0, cause }, Hook::Fault(place));
@@ -165,7 +165,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     }
 
     /// Submits the request at this timeline index to a peer.
-    pub(crate) fn submit_request(&mut self, trigger: Trigger<CauseOf<P, F>>, place: usize) {
+    pub fn submit_request(&mut self, trigger: Trigger<CauseOf<P, F>>, place: usize) {
         let scheduled = Arc::clone(&self.timeline[place]);
         if let Fault::Request { text, .. } = &scheduled.fault
             && let Some(request) = P::parse_request(&self.config, text)

@@ -12,7 +12,7 @@ use crate::event::{Layout, Simulable};
 use crate::recording::Recording;
 
 /// A point in a shard's execution. Each variant documents the `event` that is passed to the observer along with it.
-pub(crate) enum Hook<'a, P: Protocol> {
+pub enum Hook<'a, P: Protocol> {
     /// The fault at this timeline index is being applied. `event` is the fault.
     Fault(usize),
     /// The fault point at this timeline index has fired in the current activation. `event` is the fault.
@@ -39,7 +39,7 @@ pub(crate) enum Hook<'a, P: Protocol> {
     SetTimer(u64, &'a P::Timer),
 }
 
-pub(crate) trait Observer<P: Protocol>: Any + Send {
+pub trait Observer<P: Protocol>: Any + Send {
     /// Handles a hook. Returns `true` if the observer, rather than the shard, schedules messages, timers and requests.
     fn observe(&mut self, time: u64, peer: u32, event: EventId, hook: Hook<'_, P>) -> bool;
 }

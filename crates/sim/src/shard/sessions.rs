@@ -27,7 +27,7 @@ use crate::recording::Recording;
 const NO_SESSION: u32 = 0;
 
 #[derive(Clone)]
-pub(crate) struct Sessions<E> {
+pub struct Sessions<E> {
     timeout: u64,
     /// The endpoints, by their own peer and the other peer.
     endpoints: BTreeMap<(u32, u32), Endpoint<E>>,
@@ -252,7 +252,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     }
 
     /// Calls `on_link` for the beginning of this session, or for the end of one if `session` is 0.
-    pub(crate) fn report_link(&mut self, time: u64, index: usize, other: u32, session: u32) {
+    pub fn report_link(&mut self, time: u64, index: usize, other: u32, session: u32) {
         let (id, link) = (PeerId(other.into()), if session == NO_SESSION { Link::Down } else { Link::Up });
         let cause = self.recorder.write(time, self.first + index as u32, Kind::Note, Default::default(), |event| {
             event.text = link_text(other, session);

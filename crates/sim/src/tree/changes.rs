@@ -34,14 +34,14 @@ impl fmt::Display for Tree {
 
 impl Tree {
     /// Returns the fields of a struct or the entries of a map.
-    pub(crate) fn fields(&self) -> &[(String, Self)] {
+    pub fn fields(&self) -> &[(String, Self)] {
         match self {
             Self::Struct { fields, .. } | Self::Map { entries: fields, .. } => fields,
             _ => &[],
         }
     }
 
-    pub(crate) fn field(&self, name: &str) -> Option<&Self> {
+    pub fn field(&self, name: &str) -> Option<&Self> {
         self.fields().iter().find(|(known, _)| known == name).map(|(_, tree)| tree)
     }
 
@@ -50,7 +50,7 @@ impl Tree {
     }
 
     /// Returns the path of `field`, given this tree's `path`. The only field of a newtype adds no segment.
-    pub(crate) fn path_of(&self, path: &str, field: &str) -> String {
+    pub fn path_of(&self, path: &str, field: &str) -> String {
         match path {
             _ if self.is_tuple() && self.fields().len() == 1 => path.into(),
             "" => field.into(),
@@ -60,7 +60,7 @@ impl Tree {
     }
 
     /// Returns whether both trees are maps, or the same struct or variant.
-    pub(crate) fn has_shape_of(&self, other: &Self) -> bool {
+    pub fn has_shape_of(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Struct { name, .. }, Self::Struct { name: other, .. }) => name == other,
             both => matches!(both, (Self::Map { .. }, Self::Map { .. })),
@@ -69,7 +69,7 @@ impl Tree {
 }
 
 /// Appends the differences between two versions of the field at `path`.
-pub(crate) fn changes(path: &str, before: Option<&Tree>, after: Option<&Tree>, all: &mut Vec<Change>) {
+pub fn changes(path: &str, before: Option<&Tree>, after: Option<&Tree>, all: &mut Vec<Change>) {
     let change = |before, after| Change { path: if path.is_empty() { "state" } else { path }.into(), before, after };
     let is_short =
         || before.iter().chain(&after).all(|tree| text_within(&format_args!("{tree}"), SHORT).len() <= SHORT);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use rumormill_sim::search::{CodeGuidance, CodeReached, FileReached};
+use rumormill_sim::subject::code::{CodeGuidance, CodeReached, FileReached};
 
 use super::{CoveredFile, Keys, names};
 use crate::{Deployment, PROJECT, lock};

@@ -9,7 +9,7 @@ use rumormill_core::property::{Monitor, Property, Violation};
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Instant, Launch, Outcome, Parameters, Rng, Topology, Value};
 use rumormill_raft_protocol::{InjectedBug, ReplicatedLog, Role};
-use rumormill_sim::search::{Search, Subject};
+use rumormill_search::{Search, Subject};
 use rumormill_sim::{Checks, Settings, Simulation};
 use rumormill_test_kit::{scaled, seeds};
 

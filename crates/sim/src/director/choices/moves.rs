@@ -39,7 +39,7 @@ pub(super) enum Move {
 /// A group of moves that cost about the same to simulate. A search shares its work among the families.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Family {
+pub enum Family {
     Restarts,
     Disks,
     Pauses,

@@ -28,7 +28,7 @@ pub(crate) struct Field {
 pub(crate) type ReadFields<P> = fn(&P, &mut Vec<Field>);
 
 /// The fields of each peer after its last activation. They outlast a crash, so that a restart is compared with them.
-pub(crate) struct FieldChanges<P> {
+pub struct FieldChanges<P> {
     read: ReadFields<P>,
     peers: Vec<Vec<Field>>,
     buffer: Vec<Field>,

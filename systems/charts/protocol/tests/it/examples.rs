@@ -5,7 +5,7 @@ use std::sync::Mutex;
 
 use rumormill_charts::Actor;
 use rumormill_core::property::Property;
-use rumormill_sim::search::{Search, Subject};
+use rumormill_search::{Search, Subject};
 
 #[path = "../../examples/alarm.rs"]
 mod alarm;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use rumormill_core::plan::{Conditions, DiskFate, Fault, FaultKind, Latency, Nemesis, Network, Plan, Timed};
 use rumormill_core::property::{self, Property};
 use rumormill_core::{Launch, Parameters, Rng, Topology, Value};
-use rumormill_sim::search::{Search, Subject};
+use rumormill_search::{Search, Subject};
 use rumormill_sim::{Checks, Settings, Simulation};
 use rumormill_store_protocol::{Entry, Store, Workload};
 
