@@ -11,8 +11,8 @@ use rumormill_core::{Duration, Parameters, Value};
 use rumormill_examples::two_phase_commit::TwoPhaseCommit;
 use rumormill_examples::{abd, paxos};
 use rumormill_raft_protocol::ReplicatedLog;
+use rumormill_search::testing::replay;
 use rumormill_search::{Case, Exhaustive, Finding, Gap, Progress, Subject};
-use rumormill_search::testing::{replay};
 use rumormill_sim::{Settings, Simulate};
 use rumormill_test_kit::scaled;
 

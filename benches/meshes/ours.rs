@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
-use rumormill_mesh::{Broker, Carrier, Heard, Keys, Links, Listener, Network, Publisher, Said};
+use rumormill_mesh::{Broker, Keys, Links, Listener, ListenerEvent, Message, Network, Publisher, Transport};
 use serde_json::Value;
 
 use super::{Pair, Publish, Receive, Row, number};
@@ -32,7 +32,7 @@ pub async fn broker(broker: Broker) -> Result<Row> {
     })
 }
 
-async fn pair(from: Carrier, to: Carrier, burst_size: usize) -> Result<Box<Pair<Publisher, Listener>>> {
+async fn pair(from: Transport, to: Transport, burst_size: usize) -> Result<Box<Pair<Publisher, Listener>>> {
     let keys: Keys = Keys::generate().parse()?;
     let listener = Listener::start(to, Network::Mesh, "clock", keys.clone());
     Pair::establish(Publisher::start(from, Network::Mesh, keys), listener, burst_size).await
@@ -40,7 +40,7 @@ async fn pair(from: Carrier, to: Carrier, burst_size: usize) -> Result<Box<Pair<
 
 impl Publish for Publisher {
     async fn send_text(&self, text: String) -> Result<()> {
-        let event = Said::Event { from: "127.0.0.1".into(), signal: "TICK".into(), payload: Value::String(text) };
+        let event = Message::Event { from: "127.0.0.1".into(), signal: "TICK".into(), payload: Value::String(text) };
         Self::publish(self, "clock", &event).await;
         Ok(())
     }
@@ -50,8 +50,10 @@ impl Receive for Listener {
     async fn receive_number(&mut self) -> Result<usize> {
         loop {
             match self.next().await.context("the listener has ended")? {
-                Heard::Said(Said::Event { payload, .. }, _) => return number(payload.as_str().unwrap_or_default()),
-                Heard::Here => {}
+                ListenerEvent::Said(Message::Event { payload, .. }, _) => {
+                    return number(payload.as_str().unwrap_or_default());
+                }
+                ListenerEvent::Here => {}
                 other => anyhow::bail!("{other:?}"),
             }
         }

@@ -25,8 +25,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rumormill_check::workload::recovers;
 use rumormill_core::Duration;
 use rumormill_core::plan::{Clients, Fault, Peers, Plan};
+use rumormill_search::testing::Failure;
 use rumormill_search::{Finding, Progress, Search, Subject};
-use rumormill_search::testing::{Failure};
 use rumormill_sim::{Settings, Simulate};
 
 fn search<P: Simulate + Clone>(seeds: u64) -> Search<'static> {

@@ -2,7 +2,7 @@
 
 use rumormill_core::Rng;
 use rumormill_store_protocol::apps::Bundle;
-use rumormill_store_protocol::{Application, CallId, Changed, Exercise, HlcTimestamp, Op, SessionId};
+use rumormill_store_protocol::{Application, CallId, Changed, HlcTimestamp, Op, SessionId, Workload};
 
 /// A dedicated session for generated updates, so that their timestamps cannot collide with restored updates.
 const SESSION: SessionId = SessionId(0x70_6172_7473 << 80);

@@ -2,7 +2,7 @@
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Launch, Parameters, PeerId, Protocol, Seat, Value, Wire};
-use rumormill_raft_protocol::journal::{Message, Request, Timer};
+use rumormill_raft_protocol::replicated_log::{Message, Request, Timer};
 use rumormill_raft_protocol::{self as raft, ReplicatedLog};
 
 const PEERS: u32 = 3;

@@ -6,7 +6,7 @@ use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Instant, PeerId, Rng, Seat, Wire};
 use rumormill_store_protocol::apps::KeyValue;
 use rumormill_store_protocol::{
-    Ack, Call, CallId, Calls, Config, Exercise, Message, Op, Order, Request, SessionId, Store, Timestamp,
+    Ack, Call, CallId, Calls, Config, Message, Op, Order, Request, SessionId, Store, Timestamp, Workload,
 };
 
 type Replica = TestPeer<Store<KeyValue>>;

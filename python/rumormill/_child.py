@@ -1,4 +1,4 @@
-"""The child's side of the lock-step protocol (crates/sim/src/lock_step/README.md)."""
+"""The child's side of the lock-step protocol (crates/search/src/lock_step/README.md)."""
 
 from __future__ import annotations
 

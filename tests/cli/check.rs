@@ -13,7 +13,10 @@ fn a_violation_is_reported_with_its_property_and_time() {
     let report = run(folder.path(), [&arguments[..], &["--json"]].concat()).expect(1).json();
     assert_eq!(report["outcome"], "violated");
     let checks = report["checks"].as_array().unwrap();
-    assert!(checks.contains(&json!("eventual_delivery")) && checks.contains(&json!("delivered_was_sent")), "{checks:?}");
+    assert!(
+        checks.contains(&json!("eventual_delivery")) && checks.contains(&json!("delivered_was_sent")),
+        "{checks:?}"
+    );
     let violations = report["violations"].as_array().unwrap();
     assert_eq!((violations.len(), &violations[0]["property"]), (1, &json!("eventual_delivery")), "{violations:?}");
     assert_eq!((&violations[0]["at_s"], &violations[0]["event"]), (&json!(60.0), &Value::Null));

@@ -27,7 +27,9 @@ fn stateful(folder: &Path, arguments: &str) {
 
 fn logged(folder: &Path, level: &str, words: &str) -> CommandOutput {
     let mut command = rumormill(folder);
-    finish(command.args(words.split(' ')).env("RUMORMILL_LOG", format!("rumormill_supervisor={level}")).spawn().unwrap())
+    finish(
+        command.args(words.split(' ')).env("RUMORMILL_LOG", format!("rumormill_supervisor={level}")).spawn().unwrap(),
+    )
 }
 
 /// Returns each performed activation's key, and its calls with their arguments and results.

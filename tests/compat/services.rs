@@ -179,8 +179,8 @@ fn old_ring_folders_and_invitation_still_work() {
 fn old_invitation_still_decodes_and_verifies() {
     let Invitation { right, contacts } = fixture::text("invitation.txt").parse().unwrap();
     assert_eq!(contacts.iter().map(ToString::to_string).collect::<Vec<_>>(), [format!("{FOUNDER}@127.0.0.1:39835")]);
-    assert_eq!(right.pass().network().to_string(), FOUNDER);
-    let granted = right.pass().check(&right.key(), 0, |_, _| false).unwrap();
+    assert_eq!(right.chain().network().to_string(), FOUNDER);
+    let granted = right.chain().check(&right.key(), 0, |_, _| false).unwrap();
     assert_eq!((granted.right, granted.until), (Right::Write, 4_953_992_302));
 }
 

@@ -1,6 +1,7 @@
 //! The templates and examples of the last release still compile, the templates' tests pass, and the experiments resolve.
 //!
-//! `programs.tar.gz` has them as released, and the program of the guide "Find a bug" with its fix.
+//! `programs.tar.gz` has them as released, and the program of the guide "Find a bug" with its fix. The
+//! examples call today's `postcard`.
 //! Change a file in it only by an upgrade step of the changelog.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![allow(clippy::unwrap_used, reason = "a test may panic")]

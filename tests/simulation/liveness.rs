@@ -4,9 +4,9 @@ use std::sync::atomic::AtomicBool;
 
 use rumormill_core::Outcome;
 use rumormill_flood_protocol::Flood;
-use rumormill_search::testing::{check_seeds};
-use rumormill_sim::{Report, SeedResult, explore};
+use rumormill_search::testing::check_seeds;
 use rumormill_search::{lighter_plans, shrink};
+use rumormill_sim::{Report, SeedResult, explore};
 use serde_json::json;
 
 use crate::case::{Case, seeds};

@@ -3,7 +3,7 @@
 mod register;
 
 use register::Single;
-use rumormill::core::Launch;
+use rumormill::prelude::*;
 use rumormill::protocols::{flood::Flood, raft::ReplicatedLog};
 use rumormill::sim::lock_step::{serve, serve_and_search, serve_opaque};
 use rumormill::sim::search::Subject;

@@ -9,13 +9,15 @@ use serde_json::Value;
 use crate::code::{files, root};
 
 /// The workbench's crates, and which of the others each may depend on.
-const WORKBENCH: [(&str, &[&str]); 19] = [
+const WORKBENCH: [(&str, &[&str]); 21] = [
     ("core", &[]),
     ("check", &["core"]),
     ("sim", &["core", "check"]),
+    ("explain", &["core", "check", "sim"]),
+    ("search", &["core", "check", "sim", "explain"]),
     ("assert", &[]),
     ("kernel", &["core"]),
-    ("tokio", &["assert", "core", "check", "sim", "kernel", "supervisor"]),
+    ("tokio", &["assert", "core", "check", "sim", "search", "kernel", "supervisor"]),
     ("fs", &[]),
     ("table", &[]),
     ("images", &["fs"]),
@@ -25,15 +27,32 @@ const WORKBENCH: [(&str, &[&str]); 19] = [
     ("service", &["core", "fs", "net"]),
     ("experiment", &["core", "compose", "table", "trace"]),
     ("supervisor", &["core", "check", "sim", "kernel", "fs", "images"]),
-    ("programs", &["core", "check", "sim", "kernel", "fs", "supervisor"]),
-    ("run", &["core", "check", "sim", "fs", "trace", "net", "experiment", "images", "supervisor", "programs"]),
-    ("lab-server", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run"]),
+    ("programs", &["core", "check", "sim", "search", "kernel", "fs", "supervisor"]),
+    (
+        "run",
+        &[
+            "core",
+            "check",
+            "sim",
+            "explain",
+            "search",
+            "fs",
+            "trace",
+            "net",
+            "experiment",
+            "images",
+            "supervisor",
+            "programs",
+        ],
+    ),
+    ("lab-server", &["core", "check", "sim", "search", "fs", "trace", "net", "experiment", "programs", "run"]),
     (
         "cli",
         &[
             "core",
             "check",
             "sim",
+            "search",
             "fs",
             "trace",
             "net",
@@ -47,7 +66,7 @@ const WORKBENCH: [(&str, &[&str]); 19] = [
     ),
 ];
 
-const SDK: [&str; 3] = ["core", "check", "sim"];
+const SDK: [&str; 5] = ["core", "check", "sim", "explain", "search"];
 
 /// The only dependency between systems: the store orders its forced updates with Raft.
 const EMBEDDED: (&str, &str) = ("systems/store/protocol", "systems/raft/protocol");
@@ -111,6 +130,7 @@ fn every_kind_of_forbidden_dependency_is_detected() {
     for (from, to) in [
         ("crates/sim", "crates/net"),
         ("crates/supervisor", "crates/programs"),
+        ("crates/supervisor", "crates/search"),
         ("crates/unlisted", "crates/core"),
         ("crates/lab-server", "systems/store/protocol"),
         ("systems/raft/protocol", "crates/net"),
@@ -142,7 +162,7 @@ fn sdk_depends_on_fewer_than_60_crates() {
 
 #[test]
 fn the_tokio_crate_adds_at_most_33_crates_to_the_sdk_and_is_not_in_the_binary() {
-    let (tokio, sdk) = (compiled("rumormill-tokio", &[]), compiled("rumormill-sim", &[]));
+    let (tokio, sdk) = (compiled("rumormill-tokio", &[]), compiled("rumormill-search", &[]));
     let added: Vec<_> = tokio.difference(&sdk).collect();
     assert!((3..=33).contains(&added.len()), "{added:#?}");
     assert!(!compiled("rumormill", &["--all-features"]).iter().any(|name| name.starts_with("rumormill-tokio ")));

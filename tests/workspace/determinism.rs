@@ -40,15 +40,15 @@ const BANNED: [(&str, &str); 29] = [
 const ALLOWED: [(&str, &str); 13] = [
     ("crates/sim/src/engine/threads.rs", "std::thread"),
     ("crates/sim/src/explore.rs", "std::thread"),
-    ("crates/sim/src/testing/check.rs", "println!("),
-    ("crates/sim/src/search/case.rs", "std::fs"),
-    ("crates/sim/src/search/kept.rs", "std::fs"),
-    ("crates/sim/src/exhaustive/breadth_first.rs", "std::thread"),
-    ("crates/sim/src/pipeline/remote.rs", "std::time::Instant"),
-    ("crates/sim/src/search/deadline.rs", "std::time::Instant"),
-    ("crates/sim/src/search/rounds.rs", "std::time::Instant"),
-    ("crates/sim/src/search/subject/cargo_test.rs", "std::env::var"),
-    ("crates/sim/src/search/subject/cargo_test.rs", "std::thread"),
+    ("crates/search/src/testing/check.rs", "println!("),
+    ("crates/search/src/case.rs", "std::fs"),
+    ("crates/search/src/kept.rs", "std::fs"),
+    ("crates/search/src/exhaustive/breadth_first.rs", "std::thread"),
+    ("crates/search/src/pipeline/remote.rs", "std::time::Instant"),
+    ("crates/search/src/deadline.rs", "std::time::Instant"),
+    ("crates/search/src/rounds.rs", "std::time::Instant"),
+    ("crates/search/src/cargo_test.rs", "std::env::var"),
+    ("crates/search/src/cargo_test.rs", "std::thread"),
     ("crates/sim/src/panics.rs", "thread_local!"),
     ("crates/sim/src/panics.rs", "std::env::var"),
 ];
@@ -96,7 +96,8 @@ fn expand(statement: &str) -> String {
 fn the_sdk_and_the_protocols_are_deterministic() {
     let mut found = Vec::new();
     let protocols = packages().into_iter().map(|(folder, _)| folder).filter(|folder| folder.ends_with("/protocol"));
-    let crates = protocols.chain(["core", "check", "sim", "kernel"].map(|name| format!("crates/{name}")));
+    let crates =
+        protocols.chain(["core", "check", "sim", "explain", "search", "kernel"].map(|name| format!("crates/{name}")));
     for folder in crates.map(|folder| format!("{folder}/src")).chain(["examples".into()]) {
         for file in files(&folder, &[".rs"]) {
             if file.ends_with("tests.rs") || file.components().any(|part| part.as_os_str() == "tests") {

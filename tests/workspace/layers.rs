@@ -11,10 +11,8 @@ const SIM: &str = "
     limits digest panics calls draws calendar recording tree event faults report peers network settings recoveries
     evidence steering monitor shard inspection engine
     director
-    assembly simulation replay determinism explore delta_debugging
-    search
-    explain shrinker exhaustive
-    pipeline verification lock_step testing";
+    assembly simulation replay determinism explore
+    severity subject";
 
 fn code_of(file: impl AsRef<Path>) -> String {
     product_code(&text(file.as_ref())).into_iter().map(|(_, line)| format!("{line}\n")).collect()
@@ -44,28 +42,23 @@ fn re_exports(file: &str, start: &str) -> BTreeMap<String, String> {
 /// Returns the modules of `sim` that some code imports, also through a re-export.
 fn imports_of(code: &str) -> Vec<String> {
     let of_root = re_exports("crates/sim/src/lib.rs", "pub use ");
-    let of_search = re_exports("crates/sim/src/search.rs", "pub use crate::");
     let mut modules = Vec::new();
     for rest in code.replace("pub use crate::", "").split("crate::").skip(1) {
         let path = rest.split([';', '(', ')', '<', '>']).next().unwrap();
         let heads = if path.starts_with('{') { usize::MAX } else { 1 };
         modules.extend(words(path).take(heads).map(|name| of_root.get(name).cloned().unwrap_or(name.into())));
-        if path.starts_with("search::") {
-            modules.extend(words(path).filter_map(|name| of_search.get(name).cloned()));
-        }
     }
     modules
 }
 
 #[test]
 fn imports_within_sim_run_one_way() {
-    let sample = "use crate::{Simulation, event}; use crate::search::Exhaustive; crate::director::start()";
-    assert_eq!(imports_of(sample), ["simulation", "event", "search", "exhaustive", "director"]);
+    let sample = "use crate::{Simulation, event}; crate::director::start()";
+    assert_eq!(imports_of(sample), ["simulation", "event", "director"]);
     let rank = |module: &str| words(SIM).position(|name| name == module).unwrap_or_else(|| panic!("add {module}"));
     let mut upwards = Vec::new();
     for file in files("crates/sim/src", &[".rs"]).iter().filter(|file| !file.ends_with("lib.rs")) {
         let module = words(file.to_str().unwrap()).nth(3).unwrap();
-        // In a file of `search`, `super` has the re-exports of the later layers.
         let parent = file.parent().unwrap().iter().nth(3).map(|name| format!("{}::", name.display()));
         let code = code_of(file).replace("super::", &format!("crate::{}", parent.unwrap_or_default()));
         let later = imports_of(&code).into_iter().filter(|imported| rank(imported) > rank(module));

@@ -7,7 +7,7 @@
 use rumormill_check::{RUNTIME_PROPERTIES, general};
 use rumormill_core::plan::{Clients, Nemesis, Plan};
 use rumormill_core::{Duration, Parameters, Topology, Value};
-use rumormill_search::{Subject};
+use rumormill_search::Subject;
 use rumormill_sim::{Settings, Simulate};
 
 #[cfg(test)]

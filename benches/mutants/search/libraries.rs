@@ -2,8 +2,8 @@
 
 use rumormill_core::Launch;
 use rumormill_core::plan::{FaultKind, Nemesis};
+use rumormill_search::Subject;
 use rumormill_sim::Settings;
-use rumormill_search::{Subject};
 
 use crate::protocols::Protocol;
 

@@ -5,8 +5,8 @@ use rumormill_core::plan::{Clients, Fault, FaultKind, Latency, Nemesis, Peers, P
 use rumormill_core::{Duration, Parameters, Topology, Value};
 use rumormill_examples::{abd::Abd, chord::Chord, paxos::Paxos, two_phase_commit::TwoPhaseCommit};
 use rumormill_raft_protocol::ReplicatedLog;
+use rumormill_search::Subject;
 use rumormill_sim::Settings;
-use rumormill_search::{Subject};
 
 /// How long a nemesis and the clients are active.
 const ACTIVE: Duration = Duration::from_secs(2);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Peers};
 use rumormill_experiment::{Problem, read_faults};
-use rumormill_run::{Change, RunRequest, Resolved};
+use rumormill_run::{Change, Resolved, RunRequest};
 
 use super::args::assignments;
 use super::{CommandResult, Context, JsonArgs, Run, run};

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use rumormill_search::{overtime};
+use rumormill_search::overtime;
 
 use crate::interrupt::Interrupt;
 

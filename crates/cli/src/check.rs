@@ -91,8 +91,7 @@ fn show(checked: &Rechecked, names: &Names) {
     for property in &checked.not_checked {
         output::note(&format!(
             "{} is evaluated on {}: run the experiment again to check it",
-            property.name,
-            property.of
+            property.name, property.of
         ));
     }
 }

@@ -111,8 +111,7 @@ impl ExhaustiveArgs {
         let default_time = if self.budgets.is_some() { None } else { Some(TIME_BUDGET) };
         let bar = CheckBar::new(request.time_budget.or(default_time));
         let progress = |progress: Progress<'_>| bar.show(progress);
-        let result =
-            workbench.exhaust(request, |check| self.configure(check), progress, interrupt.flag());
+        let result = workbench.exhaust(request, |check| self.configure(check), progress, interrupt.flag());
         bar.clear();
         let Exhausted { mut verdict, saved, unsaved, .. } = result?;
         if json.json {

@@ -190,7 +190,12 @@ impl SearchArgs {
     }
 
     /// Translates the options into a request.
-    fn request(&self, run_request: &RunRequest, experiment: Option<&Experiment>, thread_count: Option<u32>) -> SearchRequest {
+    fn request(
+        &self,
+        run_request: &RunRequest,
+        experiment: Option<&Experiment>,
+        thread_count: Option<u32>,
+    ) -> SearchRequest {
         let mut run_request = run_request.clone();
         if self.seed.is_some() && experiment.is_some_and(Experiment::is_compose_file) {
             run_request.values.entry("table".into()).or_insert(false.into());

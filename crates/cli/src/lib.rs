@@ -20,6 +20,7 @@
 //!
 //! register!(Command::new::<Hello>());
 //! ```
+#![warn(clippy::disallowed_methods)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod announce;

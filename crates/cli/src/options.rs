@@ -52,7 +52,9 @@ fn experiments_folder<'a>(words: &[&'a str]) -> &'a str {
         if let Some(folder) = word.strip_prefix("--experiments=") {
             return folder;
         }
-        if *word == "--experiments" && let Some(folder) = words.get(index + 1) {
+        if *word == "--experiments"
+            && let Some(folder) = words.get(index + 1)
+        {
             return folder;
         }
     }

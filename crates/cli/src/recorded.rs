@@ -8,7 +8,7 @@ use comfy_table::Cell;
 use rumormill_core::Outcome;
 use rumormill_core::explanation::Names;
 use rumormill_experiment::Gallery;
-use rumormill_run::{RunRequest, Replayed, Workbench};
+use rumormill_run::{Replayed, RunRequest, Workbench};
 use rumormill_trace::{Listed, Logs, RunFile, Summary};
 use serde_json::json;
 

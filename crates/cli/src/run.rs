@@ -11,8 +11,8 @@ use rumormill_core::facts::Refusal;
 use rumormill_core::plan::Fault;
 use rumormill_experiment::{Experiment, Problem, Values};
 use rumormill_run::cluster::{Cluster, Engine, Work};
-use rumormill_run::{Mode, RunRequest, Resolved, StartError, Sweep, Workbench};
-use rumormill_search::{Activity};
+use rumormill_run::{Mode, Resolved, RunRequest, StartError, Sweep, Workbench};
+use rumormill_search::Activity;
 use rumormill_trace::RunFile;
 
 use super::args::{Choice, Folders, JsonArgs, Seeds, assignments, seeds, threads};

@@ -13,9 +13,9 @@ mod progress;
 mod row_command;
 mod table;
 
+pub(crate) use rumormill_core::escape::shell_word;
 use rumormill_core::property::listed;
 use rumormill_run::{Failure, Found, Mutant, Row, Step, TRIES_MAX, Table, Workbench};
-pub(crate) use rumormill_core::escape::{shell_word};
 
 use rumormill_trace::{Finding, Trend};
 

@@ -68,7 +68,10 @@ impl Run for LabArgs {
             let seed = experiment.seed().unwrap_or(1);
             let mode = if experiment.modes.contains(&Mode::Sim) { Mode::Sim } else { Mode::Processes };
             let record = Some(context.folders.runs.clone());
-            pace_for_watching(run_request.insert(RunRequest { seed, mode, record, ..RunRequest::new(file) }), &experiment);
+            pace_for_watching(
+                run_request.insert(RunRequest { seed, mode, record, ..RunRequest::new(file) }),
+                &experiment,
+            );
         }
         let options = LabOptions {
             listen: self.listen,

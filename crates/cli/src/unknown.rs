@@ -5,8 +5,8 @@ use std::path::Path;
 
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use rumormill_core::escape::shell_word;
 use rumormill_experiment::Gallery;
-use rumormill_core::escape::{shell_word};
 
 /// What other tools call our commands.
 const SYNONYMS: [(&str, &[&str]); 5] = [

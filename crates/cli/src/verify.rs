@@ -105,7 +105,8 @@ impl VerifyArgs {
         interrupt: &Interrupt,
     ) -> Result<Verified, Failure> {
         let workbench = context.workbench()?.open(file)?;
-        let run_request = RunRequest { experiment: file.into(), threads: threads(self.choice.threads), ..chosen(&self.choice)? };
+        let run_request =
+            RunRequest { experiment: file.into(), threads: threads(self.choice.threads), ..chosen(&self.choice)? };
         let bar = Bar::new();
         let began = Instant::now();
         let is_over = |passes: u32, needed: u32| {

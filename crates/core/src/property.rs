@@ -561,9 +561,11 @@ mod tests {
         assert_eq!(select("journals_differ", &known), Some("state_machine_safety"));
         assert_eq!(select("down_is_silent", &known), Some("down_is_silent"));
         assert_eq!(select("eventual_delivery", &known), None);
-        for (version, expected) in
-            [(None, "state_machine_safety"), (Some("0.1.3"), "state_machine_safety"), (Some("0.2.0"), "journals_differ")]
-        {
+        for (version, expected) in [
+            (None, "state_machine_safety"),
+            (Some("0.1.3"), "state_machine_safety"),
+            (Some("0.2.0"), "journals_differ"),
+        ] {
             let mut names = ["journals_differ", "agreement"].map(String::from);
             rename_stored(version, &mut names);
             assert_eq!(names, [expected, "agreement"]);

@@ -192,7 +192,7 @@ impl Experiment {
     pub fn variants(&self, chosen: &Values) -> Vec<Values> {
         let explore = language::define(&self.file(), &self.source).map(|definition| definition.explore);
         let open = explore.into_iter().flatten().filter(|(name, _)| !chosen.contains_key(name));
-        combinations::of(&chosen, &Vec::from_iter(open))
+        combinations::of(chosen, &Vec::from_iter(open))
     }
 
     /// Returns the parameter with this name.

@@ -16,7 +16,7 @@ use rumormill_core::{Instant, Outcome};
 use super::journal::{Input, Step};
 use super::runs::Depth;
 use super::{Explainer, Recorded};
-use rumormill_sim::engine::{Control};
+use rumormill_sim::engine::Control;
 use rumormill_sim::recoveries::{is_input, is_recovery, remove_redundant_recoveries};
 use rumormill_sim::subject::variation::{fails_like, finish, retimed};
 use rumormill_sim::subject::{Purpose, guarded};

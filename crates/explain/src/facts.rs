@@ -11,7 +11,7 @@ use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 
 use super::commands::Commands;
 use super::output::Output;
-use rumormill_sim::{calls};
+use rumormill_sim::calls;
 
 /// A client's call, or an operation that a peer has begun by itself.
 pub(super) struct Operation {

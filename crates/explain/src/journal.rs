@@ -11,8 +11,8 @@ use rumormill_core::{Link, Wire, facts};
 
 use super::details::{Describer, Details, whole_text};
 use super::script::{Payload, Pending, Script};
-use rumormill_sim::engine::{CheckedEngine};
-use rumormill_sim::recording::{text_of};
+use rumormill_sim::engine::CheckedEngine;
+use rumormill_sim::recording::text_of;
 use rumormill_sim::shard::observer::{Hook, Observer};
 
 /// A fault or an activation.

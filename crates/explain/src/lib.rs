@@ -44,10 +44,10 @@ use rumormill_core::time::nanos;
 use rumormill_core::trace::EventId;
 use rumormill_core::{Outcome, Parameters};
 
-use rumormill_sim::subject::{Subject, guarded};
-use rumormill_sim::{Report, Settings};
 use analysis::{Analysis, Selection};
 use journal::{Input, Step};
+use rumormill_sim::subject::{Subject, guarded};
+use rumormill_sim::{Report, Settings};
 use runs::{Depth, Recorded};
 use script::Matching;
 
@@ -83,7 +83,11 @@ enum ExplainError {
 ///
 /// # Errors
 /// When the settings are invalid, or the protocol panics outside of its handlers.
-pub fn explain(subject: &Subject, settings: &Settings, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Explanation>, String> {
+pub fn explain(
+    subject: &Subject,
+    settings: &Settings,
+    is_cancelled: &dyn Fn() -> bool,
+) -> Result<Option<Explanation>, String> {
     match catch_panics(|| Explainer::new(subject, settings, is_cancelled, &|| false)?.explain()) {
         Ok(explanation) => Ok(Some(explanation)),
         Err(ExplainError::Passed) => Ok(None),

@@ -12,7 +12,7 @@ use super::Recorded;
 use super::details::{Details, Note, SentMessage, Write, WriteKind};
 use super::journal::{Input, Sent, Step};
 use super::output::Output;
-use rumormill_sim::report::{counted};
+use rumormill_sim::report::counted;
 
 /// The maximum number of state changes listed per step. The same limit applies to notes, and to other effects.
 const ITEMS_MAX: usize = 12;

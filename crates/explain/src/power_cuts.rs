@@ -5,7 +5,7 @@ use rumormill_core::plan::{Fault, FileSystemModel, FirstStart, Timed};
 use rumormill_core::{Duration, Instant, Outcome};
 
 use super::Explainer;
-use rumormill_sim::engine::{Control};
+use rumormill_sim::engine::Control;
 use rumormill_sim::subject::{Purpose, advance, with_grace, with_grace_to_repeat};
 
 const NEEDS_FRESH_START: &str = "This failure needs a power cut within about 30 s of a host's first start, before \

@@ -12,9 +12,9 @@ use super::journal::{Journal, Step};
 use super::script::{self, Matching};
 use super::{ExplainError, Explainer, REDUCED_MAX};
 use rumormill_sim::engine::{CheckedEngine, Control};
-use rumormill_sim::subject::liveness::{is_liveness_failure};
+use rumormill_sim::shard::activity::activity_of;
+use rumormill_sim::subject::liveness::is_liveness_failure;
 use rumormill_sim::subject::{Purpose, Subject, advance, advance_within, with_grace_to_repeat};
-use rumormill_sim::shard::activity::{activity_of};
 use rumormill_sim::{Report, Settings, catch_panic};
 
 /// How many events a replay may have, beyond ten times those of the failing run.

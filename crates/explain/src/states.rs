@@ -8,7 +8,7 @@ use super::Recorded;
 use super::details::Describer;
 use super::narrate::{VALUE_MAX, shorten_to};
 use rumormill_sim::engine::{Control, TypedControl};
-use rumormill_sim::tree::{Tree};
+use rumormill_sim::tree::Tree;
 
 /// The maximum number of rows in the table.
 const ROWS_MAX: usize = 20;

@@ -22,7 +22,7 @@ use super::journal::Step;
 use super::losses::Loss;
 use super::narrate::{left_out, seconds};
 use super::{Explainer, Recorded, wording};
-use rumormill_sim::report::{counted};
+use rumormill_sim::report::counted;
 
 /// What a headline calls several servers, or unknown ones.
 pub(super) const SERVICE: &str = "the service";

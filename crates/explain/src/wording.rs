@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 
 use super::details::VIEW_PREFIX;
 use super::narrate::{MARK, shorten_to};
-use rumormill_sim::{Report};
+use rumormill_sim::Report;
 
 /// The maximum number of characters of a message that a step quotes.
 const INPUT_MAX: usize = 90;

@@ -27,9 +27,9 @@ use std::time::Duration;
 use rumormill_check::jepsen::Checker;
 use rumormill_core::facts::Complaint;
 use rumormill_fs::process::Watchdog;
+use rumormill_search::SEARCH_VERSION;
 use rumormill_search::lock_step::wire::{Command, Greeting, Handle, Hello, Reply};
-use rumormill_sim::subject::{Exchange};
-use rumormill_search::{SEARCH_VERSION};
+use rumormill_sim::subject::Exchange;
 use serde::Serialize;
 
 use crate::Invocation;

@@ -11,7 +11,7 @@ use rumormill_trace::{Parent, RunFile};
 use serde_json::Value as Json;
 
 use super::run_request::parameter_problem;
-use super::{Mode, RunRequest, Resolved, Speed, Workbench, limits};
+use super::{Mode, Resolved, RunRequest, Speed, Workbench, limits};
 use rumormill_experiment::{Experiment, Kind, Parameter, Problem, Problems, Setup, Stop, Values};
 
 /// The point at which a run branches from its parent.

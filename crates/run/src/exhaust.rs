@@ -8,7 +8,7 @@ use rumormill_search::{Exhaustive, Progress, Verdict};
 
 use super::explore::Prepared;
 use super::variants::Variants;
-use super::{Mode, RunRequest, Resolved, SearchRequest, Workbench};
+use super::{Mode, Resolved, RunRequest, SearchRequest, Workbench};
 
 /// The result of [`Workbench::exhaust`].
 #[derive(Clone, Debug)]

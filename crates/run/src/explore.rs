@@ -16,7 +16,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use rumormill_experiment::{Problem, Problems};
-use rumormill_search::{check_corpus};
+use rumormill_search::check_corpus;
 
 use super::{RunRequest, Workbench};
 

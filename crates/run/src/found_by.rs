@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use rumormill_experiment::{ComposeOptions, Experiment, Gallery, Program, Values};
 use serde::{Deserialize, Serialize};
 
-use crate::{RunRequest, Resolved};
+use crate::{Resolved, RunRequest};
 
 /// The start of the comment's line. The record follows as JSON.
 const FOUND_BY: &str = "Found by ";

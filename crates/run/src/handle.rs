@@ -7,7 +7,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Timed};
-use rumormill_search::{Assessment};
+use rumormill_search::Assessment;
 use rumormill_sim::{Settings, SettingsError};
 use rumormill_trace::RunFile;
 

@@ -7,6 +7,7 @@
 //! [`Workbench::search`] takes a [`SearchRequest`], searches many seeds for a failure and shrinks it.
 //! [`Workbench::sweep`] varies a parameter, and [`Workbench::replay`] repeats a recorded simulation. [`cluster`]
 //! distributes work across hosts.
+#![warn(clippy::disallowed_methods)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod branch;
@@ -26,13 +27,13 @@ mod memory;
 mod mistakes;
 mod mutate;
 mod observer;
-mod run_request;
 mod processes;
 mod recheck;
 mod registry;
 mod reorder;
 mod replay;
 pub mod rewind;
+mod run_request;
 mod saved;
 mod services;
 mod simulate;
@@ -49,7 +50,7 @@ use std::sync::Arc;
 
 use rumormill_core::Outcome;
 use rumormill_core::plan::Timed;
-use rumormill_search::{Assessment};
+use rumormill_search::Assessment;
 use rumormill_trace::{RunFile, State};
 
 pub use branch::{Branched, Change};
@@ -65,7 +66,6 @@ pub use limits::{PROCESSES_MAX, REAL_PEERS_MAX};
 pub use memory::{available_memory_bytes, peak_memory_bytes};
 pub use mutate::{Mutant, MutantFate};
 pub use observer::{Observer, Progress};
-pub use run_request::{RunRequest, Resolved, Speed};
 pub use recheck::Rechecked;
 pub use registry::{Checked, PeerProcessError, PropertyLine, Protocols, Registry, Runnable, SimulateError, Simulated};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -76,6 +76,7 @@ pub use replay::settings_of;
 pub use rumormill_experiment::Mode;
 pub use rumormill_search::{Cause, Cell, Effect, Growth, Row, Table};
 pub use rumormill_sim::subject::code::{CodeReached, FileReached};
+pub use run_request::{Resolved, RunRequest, Speed};
 #[doc(hidden)]
 pub use services::Services;
 pub use start::StartError;

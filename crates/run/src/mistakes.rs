@@ -11,7 +11,7 @@ use rumormill_core::plan::{Fault, SiteKind, Strike, Timed};
 use rumormill_core::{Instant, Outcome};
 use rumormill_experiment::{Experiment, Problem};
 use rumormill_sim::Settings;
-use rumormill_sim::subject::liveness::{without_faults};
+use rumormill_sim::subject::liveness::without_faults;
 use rumormill_trace::RunFile;
 
 use super::registry::Checked;

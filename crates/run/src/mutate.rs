@@ -4,9 +4,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use rumormill_experiment::{Problem, Problems, ProgramKind};
-use rumormill_sim::Settings;
 use rumormill_search as search;
 use rumormill_search::{Finding, Findings, Progress};
+use rumormill_sim::Settings;
 use serde::Serialize;
 
 use crate::{Found, RunRequest, SearchRequest, Workbench};

@@ -2,7 +2,7 @@
 
 use crate::PropertyLine;
 use rumormill_core::Outcome;
-use rumormill_core::property::{listed};
+use rumormill_core::property::listed;
 use rumormill_trace::{Run, State, Violation};
 use serde::Serialize;
 

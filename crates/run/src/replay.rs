@@ -6,7 +6,7 @@ use crate::Checked;
 use rumormill_core::explanation::Explanation;
 use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome};
-use rumormill_search::{Subject};
+use rumormill_search::Subject;
 use rumormill_sim::{Settings, StopRule};
 use rumormill_trace::{Build, RunFile};
 use serde::Serialize;
@@ -130,7 +130,7 @@ pub(super) fn explain(
     settings: &Settings,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Option<Explanation>, Problem> {
-    let mut explanation = rumormill_explain::explain(&subject, settings, is_cancelled).map_err(Problem::new)?;
+    let mut explanation = rumormill_explain::explain(subject, settings, is_cancelled).map_err(Problem::new)?;
     if let Some(explanation) = &mut explanation
         && is_cancelled()
     {

@@ -244,7 +244,11 @@ impl Resolved {
 
 /// Completes the request's values with the defaults that depend on the seed or on the protocol, and resolves the
 /// experiment with them.
-fn resolve_values(experiment: &Experiment, run_request: &mut RunRequest, protocol: &dyn Runnable) -> Result<Setup, Problems> {
+fn resolve_values(
+    experiment: &Experiment,
+    run_request: &mut RunRequest,
+    protocol: &dyn Runnable,
+) -> Result<Setup, Problems> {
     let typed = std::mem::take(&mut run_request.values);
     run_request.values = experiment.with_seeded_draws(&typed, run_request.seed);
     let mut setup = match experiment.resolve(&run_request.values) {

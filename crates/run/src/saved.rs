@@ -2,15 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
+use rumormill_core::escape::shell_word;
 use rumormill_experiment::{Experiment, Problem, Problems, Program, Setup, Stop, Written};
-use rumormill_search::{Case};
-use rumormill_core::escape::{shell_word};
+use rumormill_search::Case;
 use rumormill_sim::{Report, StopRule};
 use rumormill_trace::RunFile;
 
 use super::found_by::FoundBy;
 use super::registry::own_projects;
-use super::{RunRequest, Resolved, Workbench};
+use super::{Resolved, RunRequest, Workbench};
 
 /// The maximum number of saved files whose names differ only in a numeric suffix.
 const NAME_SUFFIX_MAX: u32 = 1_000;

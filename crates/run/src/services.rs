@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rumormill_core::plan::{Round};
+use rumormill_core::plan::Round;
 
 /// See [`Runnable::services`](crate::Runnable::services).
 #[derive(Default)]

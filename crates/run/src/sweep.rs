@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::gauges::Gauges;
 use super::trial::Trial;
-use super::{Mode, RunRequest, Resolved, Workbench};
+use super::{Mode, Resolved, RunRequest, Workbench};
 use rumormill_experiment::{Problem, Problems};
 
 /// The maximum number of runs in a sweep: parameter values times seeds.

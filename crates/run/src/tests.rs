@@ -9,7 +9,7 @@ use rumormill_core::{Instant, Outcome};
 use rumormill_trace::{Run, RunFile};
 use serde_json::json;
 
-use super::{Mode, Observer, RunRequest, PeerCommand, Progress, SearchRequest, Speed, Workbench};
+use super::{Mode, Observer, PeerCommand, Progress, RunRequest, SearchRequest, Speed, Workbench};
 use crate::Registry;
 use rumormill_experiment::Gallery;
 
@@ -129,7 +129,8 @@ fn invalid_requests_are_rejected_before_the_run() {
         error_of(too_many_peers),
         "peers: 5000 real peers exceed the limit of 1000 (run it as sim, or use fewer peers)"
     );
-    let too_many_processes = RunRequest { mode: Mode::Processes, peers_per_process: 1, ..run_request(&[("peers", json!(500))]) };
+    let too_many_processes =
+        RunRequest { mode: Mode::Processes, peers_per_process: 1, ..run_request(&[("peers", json!(500))]) };
     assert!(error_of(too_many_processes).starts_with("peers-per-process: 500 processes"));
     assert!(error_of(RunRequest { threads: 0, ..run_request(&[]) }).starts_with("threads: "));
     assert!(error_of(RunRequest { time_limit: Some(Duration::ZERO), ..run_request(&[]) }).starts_with("time-limit: "));
@@ -161,7 +162,8 @@ fn an_injected_bug_is_found_shrunk_and_saved() {
     let tried = AtomicU64::new(0);
     let values = [("anti_entropy".to_string(), json!(false))].into();
     let run_request = RunRequest { values, ..RunRequest::new("flood-faults") };
-    let request = SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(run_request, 1..=20) };
+    let request =
+        SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(run_request, 1..=20) };
     let found =
         workbench().search(&request, |_| _ = tried.fetch_add(1, Ordering::Relaxed), &AtomicBool::new(false)).unwrap();
     assert_eq!(found.unsaved, None);
@@ -179,7 +181,8 @@ fn flood_protocol_passes_under_faults_for_every_seed() {
     let folder = tempfile::tempdir().unwrap();
     let run_request = RunRequest::new("flood-faults");
     let seeds = rumormill_test_kit::scaled(8, 30);
-    let request = SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(run_request, 1..=seeds) };
+    let request =
+        SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(run_request, 1..=seeds) };
     let found = workbench().search(&request, |_| {}, &AtomicBool::new(false)).unwrap();
     assert_eq!((found.held, found.failure), (seeds, None));
     assert_eq!(folder.path().read_dir().unwrap().count(), 0);

@@ -10,12 +10,12 @@ use rumormill_core::plan::{Plan, Timed};
 use rumormill_core::property::Gap;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Instant, Outcome};
-use rumormill_sim::subject::liveness::{without_faults};
+use rumormill_sim::subject::liveness::without_faults;
 use rumormill_sim::{Report, Settings, catch_panic};
 use rumormill_trace::{Messages, RunFile, Target};
 
 use super::gauges::Gauges;
-use super::{Mode, RunRequest, Resolved, Workbench};
+use super::{Mode, Resolved, RunRequest, Workbench};
 use rumormill_experiment::Setup;
 
 /// The virtual time between checks for cancellation.

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::Value;
 use rumormill_experiment::{Kind, Parameter, Setup, Values};
-use rumormill_search::{WORKLOAD_SIZES};
+use rumormill_search::WORKLOAD_SIZES;
 use rumormill_sim::{Report, Settings};
 use serde::Serialize;
 

@@ -7,8 +7,8 @@ use rumormill_check::TraceChecker;
 use rumormill_core::Outcome;
 use rumormill_core::trace::{Event, EventId, Kind, Sink};
 use rumormill_core::{Instant, PeerId};
+use rumormill_search::Assessment;
 use rumormill_sim::Report;
-use rumormill_search::{Assessment};
 use rumormill_trace::Violation;
 
 use super::start::{End, EventSinks, Running};

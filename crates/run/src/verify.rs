@@ -8,8 +8,8 @@ mod today;
 use std::path::{Path, PathBuf};
 
 use rumormill_experiment::{Experiment, Problem, Problems};
-use rumormill_search::{Case, Counterexample, Search};
 use rumormill_search::verification::{Goal, Verification};
+use rumormill_search::{Case, Counterexample, Search};
 use serde::Serialize;
 
 use crate::explore::screen;
@@ -83,7 +83,12 @@ impl Workbench {
     ///
     /// # Errors
     /// When the file is not a saved failure, or cannot be run.
-    pub fn verify(&self, mut run_request: RunRequest, goal: &Goal<'_>, folder: Option<&Path>) -> Result<Verified, Problems> {
+    pub fn verify(
+        &self,
+        mut run_request: RunRequest,
+        goal: &Goal<'_>,
+        folder: Option<&Path>,
+    ) -> Result<Verified, Problems> {
         let opened = self.gallery.find(&run_request.experiment)?;
         if !opened.is_saved_run() {
             let problem = Problem::new("this file is not a saved failure")

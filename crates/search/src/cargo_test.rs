@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Case};
+use crate::Case;
 
 /// The prefix of the test filter, whose full form is `rumormill-serve=TYPE/PROPERTY`.
 pub(crate) const SERVE: &str = "rumormill-serve=";
@@ -40,7 +40,7 @@ impl CargoTest {
     pub(crate) fn scratch_folder() -> Option<PathBuf> {
         let executable = std::env::current_exe().ok()?;
         let build = executable.parent().filter(|folder| folder.ends_with("out"))?.ancestors().nth(3)?;
-        build.ends_with("build").then(|| build.with_file_name("failures"))
+        if build.ends_with("build") { Some(build.with_file_name("failures")) } else { None }
     }
 
     /// Returns the command that runs this test as a child process serving the protocol of `case`.
@@ -55,7 +55,9 @@ impl CargoTest {
         let package = format!("--package={}", self.package);
         let filter = format!("{SERVE}{protocol}/{property}");
         let mut words = vec!["cargo", "test", "--quiet", "--tests", "--no-fail-fast", &package];
-        words.extend(self.release.then_some("--release"));
+        if self.release {
+            words.push("--release");
+        }
         words.extend(["--", "--exact", "--include-ignored", "--nocapture", &self.name, &filter]);
         Ok(words.into_iter().map(String::from).collect())
     }

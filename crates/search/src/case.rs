@@ -12,9 +12,9 @@ use rumormill_core::property::{Property, rename_stored};
 use rumormill_core::{Parameters, Topology, Value};
 use serde::{Deserialize, Serialize};
 
+use crate::neighbours::Neighbourhood;
+use crate::origin::Origin;
 use crate::{CargoTest, Subject};
-use crate::neighbours::{Neighbourhood};
-use crate::origin::{Origin};
 use rumormill_sim::{Report, Settings, Simulate, StopRule};
 
 const FORMAT: u32 = 1;
@@ -159,7 +159,10 @@ impl Case {
 
     /// Whether a failing run has the same finding or, if the file lacks that, the same property.
     pub(crate) fn has_finding_of(&self, report: &Report) -> bool {
-        self.origin().map_or_else(|| self.has_property_of(report), |origin| origin.has_finding_of(report))
+        match self.origin() {
+            Some(origin) => origin.has_finding_of(report),
+            None => self.has_property_of(report),
+        }
     }
 
     /// Whether its hosts shared one process, and so their globals. No run of today has the same conditions.
@@ -248,4 +251,3 @@ pub fn test_line(type_name: &str, file: &std::path::Path) -> String {
     let name: String = words.filter_map(|word| word.rsplit("::").next()).collect();
     format!("#[test] fn regression() {{ rumormill::sim::testing::replay::<{name}>({file:?}).unwrap(); }}")
 }
-

@@ -9,13 +9,13 @@ use rumormill_core::plan::{Fault, Plan};
 use rumormill_explain::explain_failure;
 use serde::{Deserialize, Serialize};
 
-use crate::part::{FailedRun};
-use rumormill_sim::subject::{violations};
+use crate::neighbours::Neighbourhood;
+use crate::origin::Origin;
+use crate::part::FailedRun;
 use crate::{Case, Cause, Search, Subject, rounds};
 use rumormill_sim::recoveries::{is_input, is_recovery};
-use rumormill_sim::report::{counted};
-use crate::neighbours::{Neighbourhood};
-use crate::origin::{Origin};
+use rumormill_sim::report::counted;
+use rumormill_sim::subject::violations;
 use rumormill_sim::{Report, Settings};
 
 /// The environment variable that adds all steps to the message of a failing test.

@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-use crate::{Search};
+use crate::Search;
 
 /// Returns by how much a command may exceed its time budget: a tenth, or five seconds if that is more. After an
 /// interruption, it has as long as with a budget of zero.

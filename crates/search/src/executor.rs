@@ -7,10 +7,10 @@
 use std::sync::OnceLock;
 
 use crate::jobs::{Job, JobOutput, Worker};
-use crate::part::{Failed};
-use crate::queue::{Queue};
+use crate::part::Failed;
+use crate::queue::Queue;
 use crate::{Progress, Search};
-use rumormill_sim::{catch_panic};
+use rumormill_sim::catch_panic;
 use rumormill_sim::explore::{ThreadId, on_threads, this_thread};
 
 /// Runs all rounds of one search.

@@ -15,11 +15,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use rumormill_sim::subject::{guarded};
 use crate::{Budgets, Gap, Search, Subject, rounds};
-use rumormill_sim::{Settings, Simulate};
 use breadth_first::{End, Explorer};
 use model::Model;
+use rumormill_sim::subject::guarded;
+use rumormill_sim::{Settings, Simulate};
 use space::{Space, Stop};
 
 mod audit;
@@ -140,14 +140,17 @@ impl<'a> Exhaustive<'a> {
     #[must_use]
     pub fn only(mut self, names: &[&str]) -> Self {
         let known = self.search.subject.names();
-        names.iter().for_each(|name| assert!(known.contains(name), "{name} is none of the properties {known:?}"));
+        for name in names {
+            assert!(known.contains(name), "{name} is none of the properties {known:?}");
+        }
         self.search.subject = self.search.subject.checking(&Vec::from_iter(names.iter().map(ToString::to_string)));
         self
     }
 }
 
 pub(crate) fn run(search: &Search<'_>, options: &Options) -> Result<Verdict, String> {
-    let is_over = rounds::deadline(search, search.time_budget.or(options.budgets.is_none().then_some(TIME_BUDGET)));
+    let default_time = if options.budgets.is_none() { Some(TIME_BUDGET) } else { None };
+    let is_over = rounds::deadline(search, search.time_budget.or(default_time));
     guarded(|| {
         let mut model = Model::new(&search.subject, search.settings_of(*search.seeds.start()))?;
         loop {
@@ -187,7 +190,7 @@ fn raise(
                 }
                 verdict.completed.push(extent);
                 evidence = explorer.space().evidence.clone();
-                next = options.budgets.is_none().then(|| budgets::next(&verdict.completed, raised)).flatten();
+                next = if options.budgets.is_none() { budgets::next(&verdict.completed, raised) } else { None };
             }
             (extent, End::Limit(limit)) => verdict.unfinished = Some((extent, limit.into())),
             (extent, End::Storm(message)) => {

@@ -8,7 +8,7 @@ use std::path::{Path as FilePath, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::corpus::{Path};
+use crate::corpus::Path;
 
 const FILE: &str = "corpus.json";
 const FORMAT: u32 = 1;

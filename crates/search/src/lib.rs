@@ -24,8 +24,8 @@ use std::time::Duration;
 use rumormill_core::Outcome;
 use serde::{Deserialize, Serialize};
 
-use rumormill_sim::evidence::{Summary};
-use rumormill_sim::explore::{available_threads};
+use rumormill_sim::evidence::Summary;
+use rumormill_sim::explore::available_threads;
 use rumormill_sim::{Report, Settings, Simulate};
 
 pub use rumormill_core::property::Gap;

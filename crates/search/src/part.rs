@@ -7,12 +7,12 @@ use rumormill_core::explanation::Names;
 use rumormill_core::facts::{ExitStatus, Place, Refusal, Symptom};
 use serde::{Deserialize, Serialize};
 
-use crate::{Subject};
-use crate::corpus::{Covered};
-use rumormill_sim::subject::{reason};
+use crate::Subject;
+use crate::corpus::Covered;
 use rumormill_sim::engine::{CheckedEngine, Control};
 use rumormill_sim::evidence::{Activity, Witnessed};
-use rumormill_sim::shard::activity::{names_of};
+use rumormill_sim::shard::activity::names_of;
+use rumormill_sim::subject::reason;
 use rumormill_sim::{Report, Settings};
 
 /// The maximum number of seeds that a [`Cause`] lists.

@@ -4,7 +4,7 @@
 
 use std::ops::RangeInclusive;
 
-use crate::{Search};
+use crate::Search;
 
 /// The work of starting a run of a protocol, in events.
 const START_WORK: u64 = 20;

@@ -6,13 +6,13 @@ use std::ops::RangeInclusive;
 use rumormill_core::Duration;
 
 use crate::corpus::{Corpus, Path};
-use crate::executor::{Executor};
+use crate::executor::Executor;
 use crate::jobs::{Job, JobOutput, Worker};
-use crate::kept::{CorpusError};
+use crate::kept::CorpusError;
 use crate::part::{Failed, FailedRun, Part};
-use crate::planner::{Planner};
+use crate::planner::Planner;
 use crate::{Cause, Progress, Search, Table, kept};
-use rumormill_core::plan::{Round};
+use rumormill_core::plan::Round;
 use rumormill_sim::evidence::{Summary, Witnessed};
 
 /// Returns a function that is true once the search is cancelled, or `budget` has passed since this call.

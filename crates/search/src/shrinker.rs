@@ -29,14 +29,14 @@ use std::time::Duration;
 use rumormill_core::facts::Symptom;
 use rumormill_core::plan::{Latency, Timed};
 
-use rumormill_sim::director::{Style};
-use rumormill_sim::recoveries::{ActiveFault};
-use crate::{Search};
-use rumormill_sim::subject::{Purpose};
-use rumormill_sim::{Report, Settings};
+use crate::Search;
 pub(crate) use confirming::confirm;
 use entries::{count_faults_and_calls, has_rates};
 use nearby::Observations;
+use rumormill_sim::director::Style;
+use rumormill_sim::recoveries::ActiveFault;
+use rumormill_sim::subject::Purpose;
+use rumormill_sim::{Report, Settings};
 
 /// The maximum number of runs that shrinking tries. With long runs, the event budget is exhausted first.
 pub const SHRINK_TRIES_MAX: u32 = 10_000;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use rumormill_core::Value;
 use rumormill_core::plan::{DiskFate, Fault, Nemesis};
 
-use rumormill_sim::{Report, Settings};
+use rumormill_sim::Settings;
 
 /// The parameters besides `peers` that shrinking may reduce. Reducing others, such as a quorum size, could add a bug.
 pub const WORKLOAD_SIZES: [&str; 3] = ["clients", "calls", "operations"];

@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 
 use rumormill_core::property::Property;
 
-use rumormill_sim::evidence::{Inconclusive};
 use crate::{Case, Search, Subject};
+use rumormill_sim::evidence::Inconclusive;
 use rumormill_sim::{Report, Settings, Simulate};
 
 pub use check::{run, run_and_assess};
-pub use rumormill_sim::evidence::{Summary};
+pub use rumormill_sim::evidence::Summary;
 
 /// Simulates `P` once for each seed and checks all of its [`properties`](rumormill_core::Launch::properties).
 ///

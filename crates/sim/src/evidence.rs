@@ -129,8 +129,7 @@ impl Assessment {
     pub fn of_trace(checker: &TraceChecker) -> Self {
         let mut summary = Summary::default();
         (summary.vacuous, summary.properties) = checker.names().partition(|name| checker.vacuous().contains(name));
-        let gaps =
-            checker.undecided().iter().map(|(name, why)| undecided(&format!("{} is undecided: {why}", name)));
+        let gaps = checker.undecided().iter().map(|(name, why)| undecided(&format!("{} is undecided: {why}", name)));
         Self { summary, unapplied: Vec::new(), gaps: gaps.collect(), names: Names::default(), has_nemesis: false }
     }
 }

@@ -28,6 +28,7 @@ pub mod calendar;
 pub mod calls;
 pub mod determinism;
 pub mod digest;
+#[warn(clippy::disallowed_methods)]
 pub mod director;
 pub mod draws;
 pub mod engine;

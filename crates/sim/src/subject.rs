@@ -478,10 +478,7 @@ pub fn with_grace(is_cancelled: &dyn Fn() -> bool) -> impl Fn() -> bool {
 }
 
 /// The same for a run that has been simulated before. Hosts repeat it from their cache, so a longer one can finish.
-pub fn with_grace_to_repeat<'a>(
-    subject: &Subject,
-    is_cancelled: &'a dyn Fn() -> bool,
-) -> impl Fn() -> bool + use<'a> {
+pub fn with_grace_to_repeat<'a>(subject: &Subject, is_cancelled: &'a dyn Fn() -> bool) -> impl Fn() -> bool + use<'a> {
     delayed(is_cancelled, if subject.reuses_work() { 20 * GRACE_POLLS } else { GRACE_POLLS })
 }
 

@@ -18,7 +18,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 use object::{Object, ObjectSymbol};
 use rumormill_core::coverage::hash;
-use rumormill_sim::subject::code::{CodeGuidance};
+use rumormill_sim::subject::code::CodeGuidance;
 
 use crate::deployment::root::Root;
 use crate::lock;

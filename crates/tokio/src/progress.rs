@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use rumormill_search::{Progress};
+use rumormill_search::Progress;
 
 /// The time before the first line, and between two.
 const INTERVAL: Duration = Duration::from_secs(5);

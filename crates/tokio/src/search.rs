@@ -8,8 +8,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use rumormill_core::coverage::Coverage;
 use rumormill_core::property::{Gap, Property};
 use rumormill_core::{Launch, ParameterError, Parameters, Value};
-use rumormill_search::{Search, Subject};
 use rumormill_search::testing::{Failure, Summary, replay_with};
+use rumormill_search::{Search, Subject};
 use rumormill_sim::{Report, Settings};
 use rumormill_supervisor::Deployment;
 
@@ -122,7 +122,8 @@ impl Test {
     }
 
     fn run(&self, seed: u64) -> Result<Report, Failure> {
-        let result = rumormill_search::testing::run_and_assess(&self.subject(self.cluster.properties()), &self.settings(seed));
+        let result =
+            rumormill_search::testing::run_and_assess(&self.subject(self.cluster.properties()), &self.settings(seed));
         let result = result.and_then(|assessed| self.require_published().map(|()| assessed));
         let (report, assessment) = result.map_err(|reason| Failure::Seed { seed, reason })?;
         let gap = assessment.inconclusive(&self.cluster.allowed()).cloned();

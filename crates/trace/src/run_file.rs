@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use rumormill_core::property::rename_stored;
 use rumormill_core::chart::Chart;
 use rumormill_core::plan::Plan;
+use rumormill_core::property::rename_stored;
 use rumormill_core::trace::EventId;
 use rumormill_core::{Outcome, Parameters, Topology};
 use serde::{Deserialize, Serialize};

@@ -5,9 +5,9 @@ use std::time::Duration;
 use rumormill_core::plan::{Nemesis, Plan};
 use rumormill_core::property::{Gap, Property, UNDECIDED, World};
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
-use rumormill_sim::Settings;
-use rumormill_search::{Inconclusive, Search, Subject};
 use rumormill_search::testing::{Failure, replay};
+use rumormill_search::{Inconclusive, Search, Subject};
+use rumormill_sim::Settings;
 use serde::{Deserialize, Serialize};
 
 use crate::beacon::{Beacon, settings};

@@ -9,8 +9,8 @@ use rumormill_core::property::{Monitor, Peer, Property, World};
 use rumormill_core::{
     Context, Duration, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Value, Wire,
 };
-use rumormill_sim::Settings;
 use rumormill_search::{Exhaustive, Progress, Search, Subject, Verdict};
+use rumormill_sim::Settings;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -197,7 +197,8 @@ fn a_counterexample_is_saved_and_fails_again() {
     let folder = tempfile::tempdir().unwrap();
     let text = Exhaustive::new::<Toy>(settings("torn", 2)).save_to(folder.path()).check().unwrap_err().to_string();
     assert!(text.contains("within timeouts=0,crashes=1,duplicates=0,operations=0 has 2 steps"), "{text}");
-    let again = rumormill_search::testing::replay::<Toy>(folder.path().join("toy-seed-1.json")).unwrap_err().to_string();
+    let again =
+        rumormill_search::testing::replay::<Toy>(folder.path().join("toy-seed-1.json")).unwrap_err().to_string();
     assert!(again.contains("property right was violated") && again.contains("peer 1  restarts"), "{again}");
 }
 

@@ -7,8 +7,8 @@ use rumormill_core::{
     Context, Duration, Init, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng, Seat, Topology, Value,
     Wire,
 };
-use rumormill_sim::Settings;
 use rumormill_search::{Exhaustive, Gap, Search, Subject, Verdict};
+use rumormill_sim::Settings;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use rumormill_explain::explain;
-use rumormill_search::testing::run_and_assess;
 use rumormill_core::plan::{Fault, Intercept, Latency, Messages, Peers, Plan};
 use rumormill_core::property::{Monitor, Peer, Property, World};
 use rumormill_core::trace::{COMPLETED, Event};
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
+use rumormill_explain::explain;
+use rumormill_search::testing::run_and_assess;
 use rumormill_search::{Counterexample, Finding, Search, Subject};
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Settings, StopRule};

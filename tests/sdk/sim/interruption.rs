@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use rumormill_core::plan::{Latency, Plan};
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Topology};
-use rumormill_sim::Settings;
 use rumormill_search::{Finding, Progress, Search};
+use rumormill_sim::Settings;
 
 use crate::beacon::Beat;
 

@@ -9,8 +9,8 @@ use rumormill_core::plan::{Fault, FaultKind, Nemesis, Plan};
 use rumormill_core::property::{Monitor, Property};
 use rumormill_core::trace::Event;
 use rumormill_core::{Context, Launch, Never, Outcome, ParameterError, Parameters, PeerId, Protocol, Seat, Topology};
+use rumormill_search::testing::replay;
 use rumormill_search::{Counterexample, Finding, Progress, Search, Subject};
-use rumormill_search::testing::{replay};
 use rumormill_sim::{Checks, Settings, Simulation, StopRule};
 
 use crate::beacon::Beat;

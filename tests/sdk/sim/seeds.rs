@@ -7,9 +7,9 @@ use rumormill_core::plan::{Fault, Peers, Plan};
 use rumormill_core::property::{Monitor, Peer, Property};
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Value, Wire};
-use rumormill_sim::Settings;
-use rumormill_search::{Activity, Gap, Search, Subject};
 use rumormill_search::testing::{Failure, check_seeds};
+use rumormill_search::{Activity, Gap, Search, Subject};
+use rumormill_sim::Settings;
 use serde::{Deserialize, Serialize};
 
 use crate::beacon::Beacon;

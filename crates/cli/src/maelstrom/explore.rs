@@ -65,7 +65,12 @@ impl ExploreArgs {
         }
         if self.search.is_sharded() {
             save_for_shards(&file, &source).map_err(Failure::input)?;
-            return self.search.run(&workbench.open(&file)?, &RunRequest::new(&file), self.threads, &Default::default());
+            return self.search.run(
+                &workbench.open(&file)?,
+                &RunRequest::new(&file),
+                self.threads,
+                &Default::default(),
+            );
         }
         let experiment = Experiment::read(&name, source, Some(file.into()))?;
         let setup = experiment.resolve(&Values::new())?;

@@ -7,7 +7,7 @@ use anyhow::anyhow;
 use rumormill_core::Outcome;
 use rumormill_core::trace::{Event, Sink};
 use rumormill_experiment::Experiment;
-use rumormill_run::{Observer, RunRequest, Resolved, Workbench};
+use rumormill_run::{Observer, Resolved, RunRequest, Workbench};
 use rumormill_trace::RunFile;
 
 use crate::bar::Bar;
@@ -92,7 +92,12 @@ impl<'a> Session<'a> {
         Ok(done.into_iter().map(|(_, worked)| worked).collect())
     }
 
-    fn one<S: Sink + Send + 'static>(&self, experiment: &Experiment, run_request: RunRequest, sink: S) -> anyhow::Result<S> {
+    fn one<S: Sink + Send + 'static>(
+        &self,
+        experiment: &Experiment,
+        run_request: RunRequest,
+        sink: S,
+    ) -> anyhow::Result<S> {
         let seed = self.seed.wrapping_add(run_request.seed.wrapping_sub(1));
         let run_request = RunRequest { seed, record: None, threads: 1, ..run_request };
         let resolved = Resolved::of(experiment.clone(), run_request, &self.workbench.registry)?;

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use rumormill_core::Outcome;
-use rumormill_run::{Cell, Effect, Found, Mutant, MutantFate, RunRequest, Row, Table, legend};
+use rumormill_run::{Cell, Effect, Found, Mutant, MutantFate, Row, RunRequest, Table, legend};
 use rumormill_trace::{Finding, Run, SearchPage, SearchRow, Trend};
 
 use super::{Reporter, counters, coverage, findings, headline, pass, table, unfinished_shrinking, untried_rows};

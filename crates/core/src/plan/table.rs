@@ -12,4 +12,3 @@ pub enum Round {
     /// A fault of two services at once, which tells nothing new as long as a fault of one service fails.
     Pairs,
 }
-

@@ -6,11 +6,11 @@ use rumormill_core::plan::Fault;
 use rumormill_core::time::nanos;
 
 use super::{Story, rank};
-use crate::details::{Details};
+use crate::details::Details;
 use crate::journal::{Input, Step};
-use crate::{wording};
+use crate::wording;
 use rumormill_sim::recoveries::{is_input, is_recovery};
-use rumormill_sim::severity::{Severity};
+use rumormill_sim::severity::Severity;
 
 /// The maximum number of faults that are told.
 const FAULTS_MAX: usize = 6;

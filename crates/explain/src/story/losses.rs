@@ -7,9 +7,9 @@ use rumormill_core::facts::{FileChange, Harm};
 use rumormill_core::plan::{DiskFate, Fault};
 
 use super::{Story, rank};
-use crate::journal::{Step};
-use crate::losses::{Loss};
-use crate::{wording};
+use crate::journal::Step;
+use crate::losses::Loss;
+use crate::wording;
 
 /// The maximum number of lost changes of files that are told.
 const FILES_MAX: usize = 4;

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use rumormill_core::facts::{Author, LostChange};
 
 use super::{Story, rank};
-use crate::journal::{Input};
+use crate::journal::Input;
 use crate::output::{Line, most_telling, weight};
-use crate::{wording};
+use crate::wording;
 
 /// The maximum number of unusual lines that are told.
 const OUTPUT_MAX: usize = 8;

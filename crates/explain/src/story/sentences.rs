@@ -3,10 +3,10 @@
 use rumormill_core::plan::Fault;
 
 use super::Story;
-use crate::details::{Details};
+use crate::details::Details;
 use crate::journal::{Input, Step};
 use crate::narrate::{self, shorten_to};
-use crate::{wording};
+use crate::wording;
 
 /// The maximum number of characters shown of the cause.
 const CAUSE_MAX: usize = 130;

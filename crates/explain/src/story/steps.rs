@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 
 use super::{Story, rank};
 use crate::journal::{Input, Step};
-use crate::rank::{Scores};
-use crate::{wording};
+use crate::rank::Scores;
+use crate::wording;
 
 /// The maximum number of steps that are told.
 const STEPS_MAX: usize = 12;

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::Outcome;
-use rumormill_search::testing::{Summary};
+use rumormill_search::testing::Summary;
 use serde_json::{Value, json};
 
 use super::Job;
@@ -68,7 +68,13 @@ impl ExploreJob {
     ///
     /// # Errors
     /// Fails if the exploration cannot run, is inconclusive or detects nondeterminism.
-    pub(crate) fn run(&self, job: &Job, workbench: &Workbench, run_request: &RunRequest, dirs: &OutputDirs) -> Result<(), String> {
+    pub(crate) fn run(
+        &self,
+        job: &Job,
+        workbench: &Workbench,
+        run_request: &RunRequest,
+        dirs: &OutputDirs,
+    ) -> Result<(), String> {
         let seeds = self.seeds.0..=self.seeds.1;
         let compose_file = workbench.gallery.find(&run_request.experiment).ok().filter(Experiment::is_compose_file);
         // Seeds of whole services take long, and would hold back a table that already shows a failure.

@@ -52,7 +52,8 @@ fn begin(lab: &Lab, new: NewExploration, mut run_request: RunRequest) -> Result<
     if let Ok(experiment) = lab.workbench.gallery.find(&run_request.experiment) {
         run_request.values = experiment.variants(&run_request.values).into_iter().next().unwrap_or(run_request.values);
     }
-    let experiment = lab.workbench.resolve(run_request.clone()).map_err(|problems: Problems| ApiError::from(problems))?;
+    let experiment =
+        lab.workbench.resolve(run_request.clone()).map_err(|problems: Problems| ApiError::from(problems))?;
     let experiments = lab.workbench.gallery.home().ok_or_else(|| {
         ApiError::conflict("this lab has no experiments folder in which to save a counterexample")
             .next("start it with --experiments DIR")

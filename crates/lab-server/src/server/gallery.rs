@@ -15,7 +15,7 @@ use crate::view::groups::PEERS_SHOWN_MAX;
 use rumormill_experiment::{Entry, Problem, ProgramKind, Values};
 use rumormill_run::Registry;
 use rumormill_run::checks;
-use rumormill_run::{Mode, RunRequest, Resolved};
+use rumormill_run::{Mode, Resolved, RunRequest};
 
 /// `GET /api/experiments`: all experiments, including broken ones with their errors.
 pub(super) async fn experiments(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {

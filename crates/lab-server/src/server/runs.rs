@@ -20,7 +20,7 @@ use super::{Lab, gallery, start};
 use crate::run_manager::Found;
 use crate::view::RunLine;
 use rumormill_experiment::{Problem, Values};
-use rumormill_run::{Mode, RunRequest, RunController, Speed};
+use rumormill_run::{Mode, RunController, RunRequest, Speed};
 
 /// `GET /api/runs`: all runs, live ones first.
 pub(super) async fn list(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {
@@ -76,7 +76,9 @@ pub(super) async fn start(
     let is_auto = new.speed.as_deref() == Some("auto");
     let (seed, run_request) = (new.seed, new.run_request(lab.manager.runs_dir())?);
     let start = move |lab: &Lab| {
-        let seed = seed.or_else(|| lab.workbench.gallery.find(&run_request.experiment).ok()?.seed()).unwrap_or(run_request.seed);
+        let seed = seed
+            .or_else(|| lab.workbench.gallery.find(&run_request.experiment).ok()?.seed())
+            .unwrap_or(run_request.seed);
         let mut resolved = lab.workbench.resolve(RunRequest { seed, ..run_request })?;
         if is_auto {
             resolved.run_request.speed = lab.workbench.watchable_speed(&resolved);

@@ -10,7 +10,7 @@ use super::observer::ViewObserver;
 use crate::run_manager::{LiveRun, TooManyRuns};
 use crate::view::{RunLine, State};
 use rumormill_experiment::Problems;
-use rumormill_run::{RunRequest, Resolved, StartError};
+use rumormill_run::{Resolved, RunRequest, StartError};
 
 /// Why a lab could not start a run.
 #[derive(Debug, thiserror::Error)]

@@ -15,7 +15,7 @@ use super::{Lab, gallery};
 use crate::jobs::sweep::{POINTS_MAX, SweepJob};
 use crate::jobs::{Job, Work};
 use rumormill_experiment::{Problem, Values};
-use rumormill_run::{Mode, RunRequest, RUNS_MAX, Sweep};
+use rumormill_run::{Mode, RUNS_MAX, RunRequest, Sweep};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -40,7 +40,8 @@ impl NewSweep {
         }
         let time_limit = self.time_limit_s.map(time_limit).transpose()?;
         let experiment = gallery::require_name(self.experiment)?;
-        let run_request = RunRequest { values: self.values, mode: self.r#as, time_limit, ..RunRequest::new(experiment) };
+        let run_request =
+            RunRequest { values: self.values, mode: self.r#as, time_limit, ..RunRequest::new(experiment) };
         Ok(Sweep { run_request, parameter: self.parameter, points: self.points, seeds: self.seeds.0..=self.seeds.1 })
     }
 }

@@ -10,7 +10,9 @@ use std::time::{Duration, Instant};
 
 use rumormill_core::facts::{Complaint, Symptom};
 use rumormill_fs::process::{Process, Signal};
-use rumormill_search::lock_step::wire::{Check, Command, Greeting, Handle, LINE_BYTES_MAX, Octets, Query, Reply, VERSION};
+use rumormill_search::lock_step::wire::{
+    Check, Command, Greeting, Handle, LINE_BYTES_MAX, Octets, Query, Reply, VERSION,
+};
 use rumormill_supervisor::texts::excerpt;
 use rustix::event::PollFlags;
 use serde::Serialize;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rumormill_core::facts::Complaint;
 use rumormill_core::{Context, ParameterError, Parameters};
-use rumormill_search::lock_step::wire::{Reply};
+use rumormill_search::lock_step::wire::Reply;
 
 use super::extensions::HostedProgram;
 use super::remote::Input;

@@ -8,8 +8,8 @@ use rumormill_core::coverage::{Abstraction, Coverage, Probe};
 use rumormill_core::facts::Complaint;
 use rumormill_core::property::{Evidence, Invariant, Monitor, Peer, Property, Rule, World};
 use rumormill_core::trace::{Event, Kind};
-use rumormill_sim::EXACT_PEERS;
 use rumormill_search::lock_step::wire::{Check, Command, Handle, Reply, Scope};
+use rumormill_sim::EXACT_PEERS;
 use rumormill_supervisor::texts::intern;
 
 use super::extensions::{CoverageKind, ExtraCommand};

@@ -15,7 +15,7 @@ use rumormill_core::{
     Signature,
 };
 use rumormill_search::lock_step::wire::{Command, Disk, Effect, Handle, Octets, Query, Reply};
-use rumormill_sim::subject::{Identity};
+use rumormill_sim::subject::Identity;
 use rumormill_sim::tree::Tree;
 use rumormill_supervisor::texts::intern;
 use serde::{Serialize, Serializer};

@@ -113,8 +113,7 @@ impl Workbench {
         std::thread::spawn(move || {
             // The cancellation flag is never set, because the agent stops a shard by exiting.
             let never = AtomicBool::new(false);
-            let shard =
-                job.and_then(|job| workbench.run_shard(&job, number, Some(&copy), threads, &count_run, &never));
+            let shard = job.and_then(|job| workbench.run_shard(&job, number, Some(&copy), threads, &count_run, &never));
             let _ = done.send(shard);
         });
         result

@@ -115,7 +115,12 @@ impl Workbench {
 
     /// Builds the job's run request for this machine. Uses the first experiment that matches the job's fingerprint,
     /// trying the name that the user gave, then the original path, then the unpacked bundle `copy`.
-    pub(super) fn order_of(&self, job: &Job, copy: Option<&Path>, may_use_original: bool) -> Result<RunRequest, Problems> {
+    pub(super) fn order_of(
+        &self,
+        job: &Job,
+        copy: Option<&Path>,
+        may_use_original: bool,
+    ) -> Result<RunRequest, Problems> {
         let ours = rumormill_net::cluster::build().map_err(problem)?;
         if job.build != ours {
             let message = format!("the job is of a different build ({}) than this program ({ours})", job.build);

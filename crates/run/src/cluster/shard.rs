@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use rumormill_core::Outcome;
 use rumormill_experiment::{Problem, Problems};
-use rumormill_search::{Part};
+use rumormill_search::Part;
 use serde::{Deserialize, Serialize};
 
 use super::code::Code;
 use super::{Job, Work, problem};
-use crate::{Found, RunRequest, RunOfSweep, SearchRequest, Step, Sweep, Workbench};
+use crate::{Found, RunOfSweep, RunRequest, SearchRequest, Step, Sweep, Workbench};
 
 /// The extension of a shard's file.
 pub const EXTENSION: &str = "shard";

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use rumormill_experiment::{Problem, Problems, ProgramKind};
+use rumormill_search::testing::Summary;
 use rumormill_search::{Cause, Counterexample, Finding, Findings, Gap, Inconclusive, Table};
-use rumormill_sim::subject::code::{CodeReached};
-use rumormill_search::testing::{Summary};
+use rumormill_sim::subject::code::CodeReached;
 
 use super::naming::Source;
 use super::{Failure, Found, Nondeterminism, Prepared};

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
+use rumormill_search::testing::Summary;
 use rumormill_search::{Cause, Growth, Inconclusive, Table};
-use rumormill_sim::subject::code::{CodeReached};
-use rumormill_search::testing::{Summary};
+use rumormill_sim::subject::code::CodeReached;
 use serde::Serialize;
 
 use super::Failure;

@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use rumormill_core::facts::Place;
-use rumormill_search::{Cause};
+use rumormill_search::Cause;
 
 /// The number of trailing path components that identify a file outside the project.
 const PARTS_MAX: usize = 3;

@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use rumormill_experiment::{Experiment, Problem, Problems, ProgramKind};
+use rumormill_search::{Case, Counterexample, Search, Subject, TablePlan};
 use rumormill_sim::Settings;
-use rumormill_search::{Case, Counterexample, TablePlan, Search, Subject};
 
 use super::SearchRequest;
 use super::progress::Unshrunk;
@@ -15,7 +15,7 @@ use crate::found_by::FoundBy;
 use crate::run_request::{check_mode, complete_plan, is_exception};
 use crate::saved::{Run, ending_of, save};
 use crate::variants::Variants;
-use crate::{Mode, RunRequest, Resolved, Runnable, Services, Workbench};
+use crate::{Mode, Resolved, RunRequest, Runnable, Services, Workbench};
 
 /// The name of the table's row that has no fault.
 pub(super) const NO_FAULT: &str = "none";
@@ -107,7 +107,8 @@ impl Prepared {
         for (round, fault) in services.rows {
             let mut run_request = RunRequest { seed: first_seed, ..first.run_request.clone() };
             run_request.values.insert("fault".into(), fault.clone().into());
-            let row = Resolved::with_protocol(first.experiment.clone(), None, run_request, &workbench.registry, &*protocol)?;
+            let row =
+                Resolved::with_protocol(first.experiment.clone(), None, run_request, &workbench.registry, &*protocol)?;
             table_plan.rows.push((round, fault, row.settings()));
             variants.add(row);
         }

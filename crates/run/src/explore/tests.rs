@@ -98,7 +98,8 @@ fn explore(bug: &str, check: &str) -> Found {
     let registry = Registry::new().opaque_protocol::<Greeter>("greeter");
     let workbench = Workbench { gallery: Gallery::new(), registry, peer };
     let run_request = RunRequest::new(file.to_str().unwrap());
-    let request = SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(run_request, 5..=7) };
+    let request =
+        SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(run_request, 5..=7) };
     let cancel = AtomicBool::new(false);
     let found = workbench.search(&request, |_| {}, &cancel).unwrap();
     assert_eq!(found.unsaved, None);

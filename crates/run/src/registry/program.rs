@@ -13,7 +13,7 @@ use rumormill_experiment::{Problem, Program, ProgramKind};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::lock_step::{ChildPool, Config, Message, Remote, TIMEOUT};
 use rumormill_programs::{Invocation, SNAPSHOT_BYTES, python};
-use rumormill_search::{Subject};
+use rumormill_search::Subject;
 use rumormill_sim::{Checks, Retrace, Settings, SettingsError, Simulation, catch_panic};
 
 use super::{BoxedSink, Checked, INHERITED, PropertyLine, Runnable, SimulateError, Simulated, checks};

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
 use rumormill_core::chart::Chart;
+use rumormill_core::escape::shell_word;
 use rumormill_core::plan::{Fault, FileSystemModel, FinalReads, Plan, SharedStart};
 use rumormill_core::property::Property;
 use rumormill_core::trace::Sink;
@@ -15,8 +16,7 @@ use rumormill_images::{Cache, Image};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::inquiry::{Answer, Inquiry};
 use rumormill_programs::lock_step::{TIMEOUT, intern};
-use rumormill_search::{Subject};
-use rumormill_core::escape::{shell_word};
+use rumormill_search::Subject;
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
 use rumormill_supervisor::{

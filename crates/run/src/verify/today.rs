@@ -5,16 +5,16 @@
 
 use std::path::{Path, PathBuf};
 
+use rumormill_core::plan::Round;
 use rumormill_experiment::{Experiment, Gallery, Problem, Problems, Program, Values};
-use rumormill_core::plan::{Round};
 use serde_json::Value;
 
 use super::{Task, Verified};
 use crate::explore::Prepared;
 use crate::found_by::FoundBy;
-use crate::run_request::{complete_plan, is_exception};
 use crate::registry::{INHERITED, MUTANT};
-use crate::{RunRequest, Resolved, SearchRequest, Workbench};
+use crate::run_request::{complete_plan, is_exception};
+use crate::{Resolved, RunRequest, SearchRequest, Workbench};
 
 /// Whether the experiment that found a failure still exists.
 pub(super) fn exists(found_by: &FoundBy, gallery: &Gallery) -> bool {
@@ -48,7 +48,11 @@ impl Workbench {
             Err(problem) => return doubt_or_error(unset, problem.into()),
         };
         let run_request = order_of(task, found_by, &found_by.values, &current);
-        let request = SearchRequest { threads: task.run_request.threads, keep_going: true, ..SearchRequest::new(run_request, 1..=1) };
+        let request = SearchRequest {
+            threads: task.run_request.threads,
+            keep_going: true,
+            ..SearchRequest::new(run_request, 1..=1)
+        };
         let mut prepared = match workbench.prepare_search(&request) {
             Ok(prepared) => prepared,
             Err(problems) => return doubt_or_error(unset, problems),
@@ -100,7 +104,13 @@ impl Workbench {
     }
 
     /// Returns the saved run with the current experiment's parameters, or `None` if its faults no longer fit the peers.
-    fn saved_run(&self, task: &Task<'_>, run_request: RunRequest, current: Experiment, prepared: &Prepared) -> Option<Resolved> {
+    fn saved_run(
+        &self,
+        task: &Task<'_>,
+        run_request: RunRequest,
+        current: Experiment,
+        prepared: &Prepared,
+    ) -> Option<Resolved> {
         let protocol = &*prepared.protocol;
         let mut saved = task.failure.resolve(&Values::new()).ok()?;
         let mut run = Resolved::with_protocol(current, None, run_request, &self.registry, protocol).ok()?;

@@ -12,7 +12,7 @@ use rumormill_core::{Instant, Rng};
 use super::model::{Model, SAMPLES};
 use super::properties::Locals;
 use super::step::{Action, Choice, Local, Status};
-use rumormill_sim::monitor::{checked};
+use rumormill_sim::monitor::checked;
 
 /// The probabilities of the draws in this file.
 mod odds {

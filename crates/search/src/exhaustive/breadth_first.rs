@@ -10,9 +10,9 @@ use super::space::{Id, Space, Stop};
 use super::successors::{Move, PEERS, Step, Successors, lock};
 use super::verdict::Extent;
 use super::visited::{Segment, Visited};
-use rumormill_sim::{catch_panic};
-use crate::budgets::{Budgets};
+use crate::budgets::Budgets;
 use crate::{Progress, Search};
+use rumormill_sim::catch_panic;
 
 /// The number of states that a thread takes at once.
 const BLOCK_STATES: usize = 256;
@@ -159,8 +159,12 @@ impl<'s, 'a> Explorer<'s, 'a> {
             if is_full && may_grow && ended.is_none() {
                 let share = shared.visited.segments.len().div_ceil(self.workers.len());
                 // A child process sends its signs of life when it asks whether the check is over.
-                let grow = |segment: &mut Segment| _ = (segment.grow(), (self.is_over)());
-                in_parallel(shared.visited.segments.chunks_mut(share), |share| share.iter_mut().for_each(grow));
+                in_parallel(shared.visited.segments.chunks_mut(share), |share| {
+                    for segment in share {
+                        segment.grow();
+                        (self.is_over)();
+                    }
+                });
             } else if self.workers.iter().any(|worker| !worker.found.is_empty()) {
                 break End::Violated(self.paths(&shared)?);
             } else if is_full || ended.is_some() {
@@ -290,8 +294,12 @@ fn in_parallel<T: Send>(mut items: impl Iterator<Item = T>, run: impl Fn(T) + Sy
     let first = items.next();
     let run = &run;
     std::thread::scope(|scope| {
-        items.for_each(|item| drop(scope.spawn(move || run(item))));
-        first.into_iter().for_each(run);
+        for item in items {
+            scope.spawn(move || run(item));
+        }
+        if let Some(first) = first {
+            run(first);
+        }
     });
 }
 
@@ -358,7 +366,9 @@ impl Worker<'_, '_> {
                         self.seal(&shared.bytes);
                     }
                 }
-                self.found.extend((violation != 0).then_some((shared.depth + 1, link, violation)));
+                if violation != 0 {
+                    self.found.push((shared.depth + 1, link, violation));
+                }
             }
             if may_be_stuck && self.unsettled.is_none() && self.found.is_empty() {
                 let unsettled = self.continuations.settle(&mut self.successors, state)?;

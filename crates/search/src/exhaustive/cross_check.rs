@@ -16,11 +16,11 @@ use super::faults::{self, Need};
 use super::model::{Model, SAMPLES};
 use super::timing::{after_about, confirm};
 use super::{Counterpath, Extent, Verdict};
-use rumormill_sim::draws::{log_uniform};
-use rumormill_sim::engine::{Control};
-use rumormill_sim::subject::{Purpose, advance};
 use crate::{Budgets, Counterexample, Search, rounds};
-use rumormill_sim::steering::{one};
+use rumormill_sim::draws::log_uniform;
+use rumormill_sim::engine::Control;
+use rumormill_sim::steering::one;
+use rumormill_sim::subject::{Purpose, advance};
 use rumormill_sim::{Report, Settings, StopRule};
 
 /// The search ends after this many runs, or this many events in all.
@@ -236,7 +236,7 @@ impl Trial<'_> {
         let usual =
             Settings { stop: original.stop, time_limit: original.time_limit + last_fault, ..run.settings.clone() };
         let is_eventual = self.model.eventual().contains(&&*violation.property);
-        let mut candidates = (!is_eventual).then_some(usual).into_iter().chain([run.settings]);
-        candidates.find_map(|settings| confirm(self.search, settings, &violation.property, EVENTS_MAX))
+        let candidates = if is_eventual { vec![run.settings] } else { vec![usual, run.settings] };
+        candidates.into_iter().find_map(|settings| confirm(self.search, settings, &violation.property, EVENTS_MAX))
     }
 }

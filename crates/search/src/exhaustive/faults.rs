@@ -143,9 +143,13 @@ fn planned(model: &Model<'_>) -> Vec<(&'static str, Need)> {
                 // The model's crashes are power cuts. It never runs `on_stop`, nor keeps a write that can still be lost.
                 let others = [FaultKind::Sigkill, FaultKind::Shutdown].map(|kind| (kind.name(), Need::Unmodelled));
                 all.extend(others.into_iter().filter(|_| nemesis.kinds.contains(&FaultKind::Crash)));
-                all.extend((!nemesis.requests.is_empty()).then_some(("the nemesis's requests", Need::Unmodelled)));
+                if !nemesis.requests.is_empty() {
+                    all.push(("the nemesis's requests", Need::Unmodelled));
+                }
                 let loses_disks = !nemesis.lose_disks.resolve(settings.seed, settings.peers).is_empty();
-                all.extend(loses_disks.then_some(LOST_DISKS));
+                if loses_disks {
+                    all.push(LOST_DISKS);
+                }
             }
             Fault::Restart { disk: DiskFate::Lost, .. } => all.push(LOST_DISKS),
             // It only ends another fault, which is named.
@@ -153,11 +157,9 @@ fn planned(model: &Model<'_>) -> Vec<(&'static str, Need)> {
             fault => all.push((fault.name(), Need::of(fault))),
         }
     }
-    all.extend(
-        conditions(&settings.plan)
-            .any(|conditions| conditions.duplication > 0.0)
-            .then_some(("duplicate", Need::Duplicates)),
-    );
+    if conditions(&settings.plan).any(|conditions| conditions.duplication > 0.0) {
+        all.push(("duplicate", Need::Duplicates));
+    }
     if let Some(churn) = &settings.plan.churn {
         all.push(("churn", Need::Crashes));
         if let Churn::Exponential { disk: DiskFate::Lost, .. } | Churn::Schedule { disk: DiskFate::Lost, .. } = churn {
@@ -195,6 +197,8 @@ pub(super) fn lasting(model: &Model<'_>) -> BTreeSet<&'static str> {
     };
     let mut names = BTreeSet::from_iter(remove_redundant_recoveries(&mut settings).into_iter().filter_map(name));
     let kills = |fault: &Fault| matches!(fault, Fault::Nemesis(nemesis) if nemesis.kinds.contains(&FaultKind::Kill));
-    names.extend(settings.plan.faults.iter().any(|timed| kills(&timed.fault)).then_some("peers that stay down"));
+    if settings.plan.faults.iter().any(|timed| kills(&timed.fault)) {
+        names.push("peers that stay down");
+    }
     names
 }

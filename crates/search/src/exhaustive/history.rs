@@ -9,7 +9,7 @@ use rumormill_core::view::INVOKED;
 use rumormill_core::{Instant, PeerId};
 use serde::Serialize;
 
-use rumormill_sim::steering::{one};
+use rumormill_sim::steering::one;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(super) enum Phase {
@@ -38,7 +38,7 @@ pub(super) fn id_of(request: &str) -> Option<u64> {
 /// invocation, and before each completion at its peer.
 pub(super) fn key(history: &[Entry]) -> Vec<u8> {
     let mut entries = Vec::from_iter(history.iter().enumerate().map(|(index, entry)| {
-        let peer = (entry.phase == Phase::Completed).then_some(entry.peer);
+        let peer = if entry.phase == Phase::Completed { Some(entry.peer) } else { None };
         let earlier = history[..index]
             .iter()
             .filter(|earlier| earlier.phase == Phase::Completed && peer.is_none_or(|peer| earlier.peer == peer));

@@ -13,7 +13,9 @@ pub(super) fn of(space: &Space<'_>, completed: &[Extent], left_out: &[String]) -
     let mut gaps = Vec::new();
     for (gap, title, texts) in [(Gap::Sampled, "sampled", sampled(space)), (Gap::HiddenState, "hidden", hidden(space))]
     {
-        gaps.extend((!texts.is_empty()).then_some(gap));
+        if !texts.is_empty() {
+            gaps.push(gap);
+        }
         lines.extend(texts.iter().map(|text| format!("{title}: {text}")));
     }
     lines.extend(assumed(space, completed).iter().map(|text| format!("assumed: {text}")));
@@ -38,7 +40,7 @@ pub(super) fn objection(gaps: &[Gap]) -> String {
 }
 
 fn applying<const N: usize>(lines: [(bool, String); N]) -> Vec<String> {
-    lines.into_iter().filter_map(|(applies, text)| applies.then_some(text)).collect()
+    lines.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text).collect()
 }
 
 fn sampled(space: &Space<'_>) -> Vec<String> {

@@ -9,11 +9,11 @@ use rumormill_core::property::{Property, Rule};
 use rumormill_core::{PeerId, Rng};
 
 use super::space::Stop;
-use rumormill_sim::{Settings};
-use rumormill_sim::peers::keys::{Keys};
-use crate::{Subject};
+use crate::Subject;
 use crate::budgets::{BUDGET_MAX, Budgets};
-use rumormill_sim::subject::{Identify};
+use rumormill_sim::Settings;
+use rumormill_sim::peers::keys::Keys;
+use rumormill_sim::subject::Identify;
 
 /// An id has four bits for its peer.
 pub(super) const PEERS_MAX: u32 = 16;

@@ -13,7 +13,7 @@ use super::history;
 use super::model::Model;
 use super::space::{Id, Item, Space, Stop, VIOLATION, index, owner};
 use super::step::{Local, Status};
-use rumormill_sim::monitor::{checked};
+use rumormill_sim::monitor::checked;
 
 /// A property's name, and why it does not hold.
 pub(super) type Violation = (&'static str, Complaint);

@@ -227,7 +227,9 @@ impl<'a> Space<'a> {
 
     fn asymmetry(&self, local: Id, event: u32) -> String {
         let input = match self.items.get(index(event)).filter(|_| event < OWN) {
-            Some(Item::Message(from, message)) => format!("{} from peer {from}", rumormill_sim::recording::text_of(message)),
+            Some(Item::Message(from, message)) => {
+                format!("{} from peer {from}", rumormill_sim::recording::text_of(message))
+            }
             _ => "a start, a timer, a request or a crash".into(),
         };
         format!(
@@ -310,7 +312,9 @@ impl<'a> Space<'a> {
                 true => !draws.is_complete() && next_sample.sample < SAMPLES_MAX,
                 false => next_sample.sample < SAMPLES && outcomes.len() < results_max,
             };
-            untried.extend(goes_on.then_some(next_sample));
+            if goes_on {
+                untried.push(next_sample);
+            }
         }
         self.used.sampled_draws |= !drawn.values().all(Draws::is_complete);
         Ok(())
@@ -349,7 +353,7 @@ impl<'a> Space<'a> {
         };
         let has_memory = model.has(|rule| matches!(rule, Rule::Incremental(_)));
         let may_tear = waits && model.roles[owner(before)].may_crash && (writes > 1 || has_memory);
-        let torn = may_tear.then(|| model.copy(&after));
+        let torn = if may_tear { Some(model.copy(&after)) } else { None };
         after.rest.flush(if waits { after.rest.pending.len() } else { 0 });
         let next = if panic.is_some() { before } else { self.intern_local(after) };
         let is_loop = is_silent && next == before && matches!(action, Action::Timer(_));

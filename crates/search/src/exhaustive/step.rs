@@ -14,12 +14,12 @@ use serde::Serialize;
 use super::draws::Draw;
 use super::history::{Entry, Phase, id_of};
 use super::model::Model;
-use rumormill_sim::panics::{catch};
+use rumormill_sim::panics::catch;
 use rumormill_sim::peers::disk::{Disk, Write};
-use rumormill_sim::peers::targets::{Targets};
+use rumormill_sim::peers::targets::Targets;
 use rumormill_sim::recording::{Kinds, text_of};
-use rumormill_sim::subject::{Identity};
 use rumormill_sim::shard::buffer::{Effect, EffectBuffer, ShardHost};
+use rumormill_sim::subject::Identity;
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 pub(super) enum Status {
@@ -198,7 +198,7 @@ impl Model<'_> {
         (0..rest.timers.len())
             .map(Action::Timer)
             .chain(request)
-            .chain(role.may_crash.then_some(Action::Crash))
+            .chain(if role.may_crash { Some(Action::Crash) } else { None })
             .collect()
     }
 
@@ -239,9 +239,15 @@ impl Model<'_> {
         }
         let handler = |cx: &mut Context<'_, Dynamic>| match action {
             Action::Deliver(from, message) => state.on_message(cx, PeerId((*from).into()), message.clone()),
-            Action::Timer(_) => timer.into_iter().for_each(|timer| state.on_timer(cx, timer)),
+            Action::Timer(_) => {
+                if let Some(timer) = timer {
+                    state.on_timer(cx, timer);
+                }
+            }
             Action::Request { text, .. } => {
-                Dynamic::parse_request(cx.config, text).into_iter().for_each(|request| state.on_request(cx, request));
+                if let Ok(request) = Dynamic::parse_request(cx.config, text) {
+                    state.on_request(cx, request);
+                }
             }
             _ => state.on_start(cx),
         };

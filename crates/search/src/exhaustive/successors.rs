@@ -12,7 +12,7 @@ use rumormill_core::rng::mix;
 use super::budgets::{CRASH, DUPLICATE, OPERATION, TIMEOUT, exceeded};
 use super::properties::{Question, term};
 use super::space::{CRASHES, Edge, FIRST_CALL, Id, OWN, Space, Stop, TIMERS, VIOLATION, index, owner};
-use rumormill_sim::peers::{Sparse};
+use rumormill_sim::peers::Sparse;
 
 /// The index of the first peer in a global state.
 pub(super) const PEERS: usize = 3;
@@ -115,7 +115,9 @@ impl<'s, 'a> Successors<'s, 'a> {
         self.image_terms.resize(if self.order > 1 { self.order * space.items.len() } else { 0 }, 0);
         for row in &space.symmetry.rows[std::mem::replace(&mut self.rows, space.symmetry.rows.len())..] {
             let terms = &mut self.image_terms[index(row[0]) * self.order..];
-            terms.iter_mut().zip(row).for_each(|(slot, image)| *slot = term(*image));
+            for (slot, image) in terms.iter_mut().zip(row) {
+                *slot = term(*image);
+            }
         }
     }
 
@@ -301,7 +303,9 @@ impl<'s, 'a> Successors<'s, 'a> {
             sums.clear();
             sums.resize(self.order, spent_term(words[0]));
             for terms in words[1..].iter().map(|id| &self.image_terms[index(*id) * self.order..]) {
-                sums.iter_mut().zip(terms).for_each(|(sum, term)| *sum = sum.wrapping_add(*term));
+                for (sum, term) in sums.iter_mut().zip(terms) {
+                    *sum = sum.wrapping_add(*term);
+                }
             }
             next.fingerprint = mix(sums.iter().copied().min().unwrap_or(0));
         }

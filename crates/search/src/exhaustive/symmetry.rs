@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::space::{Edge, Id, Outcome, VIOLATION, index, owner};
-use rumormill_sim::peers::{Sparse};
+use rumormill_sim::peers::Sparse;
 
 /// The most renumberings: those of five peers.
 const ORDER_MAX: usize = 120;
@@ -85,7 +85,9 @@ impl Symmetry {
     /// what is known.
     pub fn relate(&mut self, images: &[Id]) -> Option<()> {
         let kind = |id: Id| (id == 0, id & VIOLATION != 0);
-        images.iter().all(|id| kind(*id) == kind(images[0])).then_some(())?;
+        if !images.iter().all(|id| kind(*id) == kind(images[0])) {
+            return None;
+        }
         if self.order() == 1 || kind(images[0]) != (false, false) {
             return Some(());
         }
@@ -105,7 +107,9 @@ impl Symmetry {
 
     /// Relates the outcomes of an event to those of its images, which may be in another order.
     pub fn relate_outcomes(&mut self, all: &[Vec<Outcome>]) -> Option<()> {
-        all.iter().all(|outcomes| outcomes.len() == all[0].len()).then_some(())?;
+        if !all.iter().all(|outcomes| outcomes.len() == all[0].len()) {
+            return None;
+        }
         let mut unmatched = Vec::from_iter(all.iter().map(Vec::from_iter));
         for outcome in all[0].iter().filter(|_| all.len() > 1) {
             let mut rows = Vec::new();
@@ -129,7 +133,9 @@ impl Symmetry {
         let mut parts = ids(image.edge).to_vec();
         let mut sends = image.sends.clone();
         let is_alike = shape(outcome.edge) == shape(image.edge) && outcome.sends.len() == sends.len();
-        (is_alike && ids(outcome.edge).iter().zip(&parts).all(|(id, image)| fits(*id, *image))).then_some(())?;
+        if !(is_alike && ids(outcome.edge).iter().zip(&parts).all(|(id, image)| fits(*id, *image))) {
+            return None;
+        }
         for &send in &outcome.sends {
             let receiver = self.permutations[permutation][owner(send)];
             parts.push(sends.remove(sends.iter().position(|&sent| owner(sent) == receiver && fits(send, sent))?));

@@ -15,13 +15,13 @@ use super::space::{Id, Item, Outcome, Space, Stop, TIMERS, Variant, index, owner
 use super::step::{Action, Rest, Status};
 use super::successors;
 use super::verdict::Counterpath;
-use rumormill_sim::engine::{Control};
-use rumormill_sim::limits::{WRITE_BEHIND_LAG};
-use rumormill_sim::recoveries::{is_recovery, remove_redundant_recoveries};
-use crate::part::{FailedRun};
-use rumormill_sim::subject::{Purpose, advance_within, reason};
+use crate::part::FailedRun;
 use crate::{Counterexample, Search, rounds};
+use rumormill_sim::engine::Control;
+use rumormill_sim::limits::WRITE_BEHIND_LAG;
+use rumormill_sim::recoveries::{is_recovery, remove_redundant_recoveries};
 use rumormill_sim::steering::{InFlight, one};
+use rumormill_sim::subject::{Purpose, advance_within, reason};
 use rumormill_sim::{LATENCY_MIN, Report, Settings, StopRule};
 
 /// The latencies to try, for both the network and the disk.
@@ -68,7 +68,9 @@ pub(super) fn realize(
         let mut told = Counterpath { property: property.to_string(), text: text.clone(), steps: describe(&steps) };
         if let Some(found) = reproduce(search, space, &steps, property) {
             let same = found.report.violations.iter().find(|violation| violation.property == *property);
-            same.into_iter().for_each(|violation| told.text.clone_from(&violation.text));
+            if let Some(violation) = same {
+                told.text.clone_from(&violation.text);
+            }
             return Ok((Some(told), Some(found.into())));
         }
         first.get_or_insert(told);
@@ -134,7 +136,8 @@ pub(super) fn confirm(
         let mut run = search.subject.start(settings, Purpose::Audit).ok()?;
         advance_within(&mut run, Instant::MAX, events_max, &mut |_| {}, &after_about(events_max));
         let report = Some(run.report()).filter(|report| report.events <= events_max)?;
-        report.violations.iter().any(|violation| violation.property == property).then(|| (report, reason(&run)))
+        let is_violated = report.violations.iter().any(|violation| violation.property == property);
+        if is_violated { Some((report, reason(&run))) } else { None }
     };
     let result = violating(&settings, events_max)?;
     let is_over = rounds::deadline(search, Some(search.step_time()));
@@ -257,8 +260,8 @@ impl<'a> Schedule<'a> {
             });
             let earlier = [schedule.last[step.peer].replace(now), in_history, origin];
             schedule.constraints.extend(earlier.into_iter().flatten().map(|earlier| (earlier, now, gap.into())));
-            let sent =
-                step.outcome.sends.iter().map(|id| (*id, false)).chain(step.is_repeated.then_some((step.event, true)));
+            let copy = if step.is_repeated { Some((step.event, true)) } else { None };
+            let sent = step.outcome.sends.iter().map(|id| (*id, false)).chain(copy);
             schedule.flights.extend(sent.map(|(id, is_copy)| Flight { id, origin: now, is_copy, delivery: None }));
             schedule.add_timers(now);
         }
@@ -315,7 +318,9 @@ impl<'a> Schedule<'a> {
         let mut times = vec![0_i128; self.steps.len()];
         for _ in 0..=times.len() {
             let before = times.clone();
-            constraints.iter().for_each(|&(one, other, gap)| times[other] = times[other].max(times[one] + gap));
+            for &(one, other, gap) in &constraints {
+                times[other] = times[other].max(times[one] + gap);
+            }
             if times == before {
                 return times.into_iter().map(|time| u64::try_from(time).ok().filter(|time| *time < 1 << 60)).collect();
             }
@@ -413,11 +418,9 @@ impl<'a> Schedule<'a> {
         if variant.has_drawn {
             add(time, Fault::Reseed { peers: peers(), seed: space.model.samples[variant.choice.sample] });
         }
-        variant
-            .choice
-            .fired
-            .iter()
-            .for_each(|name| add(time, Fault::FaultPoint { peers: peers(), name: name.clone() }));
+        for name in &variant.choice.fired {
+            add(time, Fault::FaultPoint { peers: peers(), name: name.clone() });
+        }
         let previous =
             self.steps[..now].iter().rposition(|earlier| earlier.peer == step.peer).map_or(0, |step| times[step]);
         match &step.outcome.action {

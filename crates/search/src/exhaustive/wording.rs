@@ -3,7 +3,7 @@
 use std::fmt;
 
 use rumormill_core::explanation::SCREEN_LINES;
-use rumormill_core::property::{listed};
+use rumormill_core::property::listed;
 
 use super::{Counterpath, Extent, Verdict};
 

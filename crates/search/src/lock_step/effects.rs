@@ -134,7 +134,9 @@ impl Host for QueryHost<'_> {
     }
 
     fn scan(&self, _: PeerId, prefix: &[u8], visit: &mut dyn FnMut(&[u8], &[u8])) {
-        (self.ask)(Query::Scan(prefix.into())).as_chunks().0.iter().for_each(|[key, value]| visit(&key.0, &value.0));
+        for [key, value] in (self.ask)(Query::Scan(prefix.into())).as_chunks().0 {
+            visit(&key.0, &value.0);
+        }
     }
 
     fn is_rolled_back(&self, _: PeerId) -> bool {
@@ -156,7 +158,7 @@ impl Host for QueryHost<'_> {
     }
 
     fn peer_id(&self, number: u32) -> Option<PeerId> {
-        (1..=self.peers).contains(&number).then_some(PeerId(number.into()))
+        if (1..=self.peers).contains(&number) { Some(PeerId(number.into())) } else { None }
     }
 
     fn peer_number(&self, id: PeerId) -> Option<u32> {

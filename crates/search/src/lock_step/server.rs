@@ -17,7 +17,7 @@ use serde_json::value::RawValue;
 use super::effects::{Collector, QueryHost, Timers};
 use super::wire::{Check, Command, Greeting, Handle, Hello, Octets, PropertyInfo, Reply, Scope, VERSION};
 use crate::pipeline::remote::{self, SEARCH_VERSION};
-use rumormill_sim::subject::{Subject};
+use rumormill_sim::subject::Subject;
 use rumormill_sim::tree::{Tree, tree};
 use rumormill_sim::{Simulate, catch_panic};
 
@@ -39,7 +39,10 @@ pub fn serve_and_search<P: Simulate + Clone + Serialize>() -> Result<(), String>
 /// # Errors
 /// When `rumormill` did not start this program.
 pub fn serve<P: Launch + Clone + Serialize>() -> Result<(), String> {
-    let view = |state: &P| Some(state.debug_view().as_deref().map_or_else(|| tree(state), Tree::from_debug));
+    let view = |state: &P| match state.debug_view() {
+        Some(text) => Some(Tree::from_debug(&text)),
+        None => Some(tree(state)),
+    };
     let (type_name, properties) = (std::any::type_name::<P>(), P::properties());
     Served { type_name, properties, configure: &P::config, clone: Some(P::clone), view: &view, subject: None }.serve()
 }
@@ -112,7 +115,7 @@ impl Channel {
     fn read_line(&self) -> Option<String> {
         let mut line = String::new();
         let length = self.0.lock().unwrap_or_else(PoisonError::into_inner).read_line(&mut line);
-        length.is_ok_and(|length| length > 0).then_some(line)
+        if length.is_ok_and(|length| length > 0) { Some(line) } else { None }
     }
 
     fn write_line(&self, line: String) -> Result<(), String> {

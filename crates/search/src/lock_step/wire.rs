@@ -8,7 +8,7 @@ use rumormill_core::{Parameters, Rng, facts};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use rumormill_sim::tree::{Tree};
+use rumormill_sim::tree::Tree;
 
 /// The version of the protocol.
 pub const VERSION: u32 = 1;

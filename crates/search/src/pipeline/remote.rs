@@ -11,8 +11,8 @@ use rumormill_core::Outcome;
 use serde::{Deserialize, Serialize};
 
 use crate::exhaustive::{self, Verdict};
-use rumormill_sim::subject::{Exchange};
 use crate::{Budgets, Counterexample, Finding, Findings, Gap, Part, Progress, Search, Subject};
+use rumormill_sim::subject::Exchange;
 use rumormill_sim::{Report, Settings};
 
 /// The version that both sides must have, because the lines contain this crate's internal types.

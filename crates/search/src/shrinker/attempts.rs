@@ -14,11 +14,11 @@ use rumormill_core::plan::Plan;
 use super::confirming::with_names;
 use super::entries::{count_faults_and_calls, count_inputs, ready_at};
 use super::{MILLISECOND, Shrinker, nearby};
+use crate::Progress;
 use rumormill_sim::engine::{CheckedEngine, Control};
-use rumormill_sim::recoveries::{remove_redundant_recoveries};
-use crate::{Progress};
-use rumormill_sim::subject::liveness::{without_faults};
-use rumormill_sim::subject::variation::{fails_like};
+use rumormill_sim::recoveries::remove_redundant_recoveries;
+use rumormill_sim::subject::liveness::without_faults;
+use rumormill_sim::subject::variation::fails_like;
 use rumormill_sim::subject::{advance, guarded, reason};
 use rumormill_sim::{Report, Settings};
 

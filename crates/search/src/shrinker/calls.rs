@@ -8,8 +8,8 @@ use rumormill_core::plan::{Clients, Fault, FinalReads, Peers, Plan};
 
 use super::Shrinker;
 use super::retries::ShortRetries;
-use rumormill_sim::{Settings};
-use rumormill_sim::subject::liveness::{without_faults};
+use rumormill_sim::Settings;
+use rumormill_sim::subject::liveness::without_faults;
 
 /// The retries in which the clients call for only a part of their time, the shortest first.
 const RETRIES: [ShortRetries; 3] = [

@@ -13,8 +13,8 @@ use rumormill_core::plan::Fault;
 
 use super::Shrinker;
 use super::entries::is_removable;
-use rumormill_sim::recoveries::{remove_redundant_recoveries};
-use rumormill_sim::severity::{Severity};
+use rumormill_sim::recoveries::remove_redundant_recoveries;
+use rumormill_sim::severity::Severity;
 use rumormill_sim::{Settings, calls};
 
 /// The first guess of the reproduction rate.

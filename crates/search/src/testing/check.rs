@@ -5,15 +5,15 @@ use std::path::Path;
 use rumormill_core::{Instant, Outcome};
 
 use super::Failure;
-use rumormill_sim::engine::{Control};
-use rumormill_sim::evidence::{Assessment, Inconclusive, Summary};
+use crate::cargo_test::SERVE;
+use crate::exhaustive::{Exhaustive, Verdict};
 #[cfg(unix)]
 use crate::lock_step::Serve;
-use crate::exhaustive::{Exhaustive, Verdict};
-use crate::cargo_test::{SERVE};
-use rumormill_sim::subject::{Purpose, Subject, advance, guarded, reason};
-use crate::{Case, Counterexample, Finding, Findings, Gap, Search};
 use crate::verification::{CONFIDENCE, Goal};
+use crate::{Case, Counterexample, Finding, Findings, Gap, Search};
+use rumormill_sim::engine::Control;
+use rumormill_sim::evidence::{Assessment, Inconclusive, Summary};
+use rumormill_sim::subject::{Purpose, Subject, advance, guarded, reason};
 use rumormill_sim::{Report, Settings};
 
 impl Search<'_> {

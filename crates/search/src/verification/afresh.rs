@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 
 use rumormill_check::workload::RECOVERS;
 
-use crate::part::{Failed};
+use crate::part::Failed;
 use crate::{Case, Findings, Gap, Part, Progress, Search, Subject, rounds};
 use rumormill_sim::{Report, Settings};
 

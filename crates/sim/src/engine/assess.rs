@@ -6,7 +6,7 @@ use rumormill_check::general;
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::plan::{Fault, FaultKind};
-use rumormill_core::property::{Evidence, };
+use rumormill_core::property::Evidence;
 use rumormill_core::time::nanos;
 
 use super::{Control, Engine};

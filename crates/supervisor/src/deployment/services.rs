@@ -1,7 +1,7 @@
 //! What the services of a Compose file mean for its search: the rows of its table, its times, and what a pass rests on.
 
+use rumormill_core::plan::Round;
 use rumormill_core::{Duration, Parameters};
-use rumormill_core::plan::{Round};
 
 use super::Deployment;
 use super::declared::{Declared, Ready};

@@ -4,10 +4,10 @@ use std::fmt;
 
 use nix::sys::signal::Signal;
 use rumormill_core::coverage::hash;
+use rumormill_core::escape::shell_word;
 use rumormill_core::facts::health::{FREEZE, FaultsEnded, THAW};
 use rumormill_core::facts::{ExitStatus, HostCommand, OnFailure};
 use rumormill_core::plan::templates::{FAULTS_STOPPED, KILL_COMMANDS, RECOVERY_IS_DUE};
-use rumormill_core::escape::{shell_word};
 
 use crate::texts::excerpt;
 

@@ -13,7 +13,7 @@ use rumormill_charts::{Actor, Chart, ChartError, Cx, Event, Machine, Peer, State
 use rumormill_core::plan::{Conditions, Fault, FaultKind, Latency, Nemesis, Network, Plan};
 use rumormill_core::property::{Property, World};
 use rumormill_core::{Rng, Seat, Topology};
-use rumormill_search::{Search};
+use rumormill_search::Search;
 use rumormill_sim::{Settings, Simulation, StopRule};
 use serde::{Deserialize, Serialize};
 

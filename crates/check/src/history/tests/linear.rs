@@ -6,7 +6,7 @@ use rumormill_core::Instant;
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialConsistencyTester, SequentialSpec};
 
 use super::random::reads_and_writes;
-use crate::history::linear::{Model, Timed, immediate_linearizability, linearizability, linearizability_of};
+use crate::history::linear::{immediate_linearizability, linearizability};
 use crate::history::{Builder, Kind, Operation, OperationId, Order, SessionHistory, Value, Verdict, causal};
 
 fn check(write: impl FnOnce(&mut Builder)) -> Verdict {
@@ -266,14 +266,4 @@ proptest! {
             prop_assert!(causal::convergence(&history).holds() && causal::memory(&history).holds());
         }
     }
-}
-
-/// Assigns the operations consecutive, non-overlapping intervals in one session.
-fn timed<O>(operations: Vec<O>) -> Vec<Timed<O>> {
-    let at = |number: u64| Instant::from_nanos(number);
-    let timed = |(number, operation): (u64, O)| {
-        let id = OperationId { session: 1, number };
-        Timed { id, operation, invoked: at(2 * number), returned: Some(at(2 * number + 1)) }
-    };
-    (0..).zip(operations).map(timed).collect()
 }

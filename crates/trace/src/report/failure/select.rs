@@ -5,11 +5,11 @@ mod linearization;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
-use rumormill_core::property::current_name;
 use rumormill_core::Instant;
 use rumormill_core::explanation::{Names, named_peers};
 use rumormill_core::facts::Citations;
 use rumormill_core::plan::words::SCAFFOLDING;
+use rumormill_core::property::current_name;
 use rumormill_core::trace::{Event, EventId, Kind, LABEL, TCP_CONTROL};
 use rumormill_core::view::ROLE;
 

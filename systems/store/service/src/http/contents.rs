@@ -1,6 +1,6 @@
 //! HTTP handlers that compare the replicas' contents and stream a backup.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use axum::Json;
 use axum::body::{Body, Bytes};
@@ -18,6 +18,9 @@ use utoipa::ToSchema;
 use super::channel::RequestChannel;
 use super::failure::Unreachable;
 use crate::admin::{self, Contents};
+
+/// How long a backup waits for a replica to recover, if none answers.
+const RECOVERY_WITHIN: Duration = Duration::from_secs(10);
 
 /// The response header that lists the replicas covered by a backup.
 pub(crate) const INCLUDED: &str = "rumormill-replicas";
@@ -94,7 +97,13 @@ pub(super) async fn compare(State(channel): State<RequestChannel>) -> Json<Compa
     ),
 )]
 pub(super) async fn backup(State(channel): State<RequestChannel>) -> Result<impl IntoResponse, Problem> {
-    let all = ask_all(&channel, false).await;
+    // Replicas that have just started answer only once they have recovered.
+    let deadline = Instant::now() + RECOVERY_WITHIN;
+    let mut all = ask_all(&channel, false).await;
+    while all.is_empty() && Instant::now() < deadline {
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        all = ask_all(&channel, false).await;
+    }
     let mut including = Timestamp::new();
     all.iter().for_each(|(.., contents)| including.merge(&contents.held));
     let numbers: Vec<String> = all.iter().map(|(number, ..)| number.to_string()).collect();
