@@ -26,6 +26,7 @@ const NEAR: usize = 2 << EPOCH_BUCKET_BITS;
 /// The number of future epochs that have their own list in `far`.
 const FAR: usize = 1024;
 
+/// An item that a [`Calendar`] can schedule.
 pub trait Entry {
     /// Returns the source id, which breaks ties between simultaneous entries. Must be below 2^24.
     fn source(&self) -> u32;
@@ -73,6 +74,7 @@ impl FarList {
 }
 
 impl<E: Entry> Calendar<E> {
+    /// Creates an empty calendar.
     pub fn new() -> Self {
         Self {
             pool: Pool::new(),

@@ -28,6 +28,7 @@ pub fn kind_of(text: &str) -> String {
     Some(word.take(KIND_CHARS_MAX).collect::<String>()).filter(|word| !word.is_empty()).unwrap_or("other".into())
 }
 
+/// Returns the operation of a call: `write 7` for `#3 write 7`. A text that is no call is returned unchanged.
 pub fn operation_of(text: &str) -> &str {
     ClientCall::parse(text).map_or(text, |call| call.operation)
 }
@@ -37,6 +38,7 @@ pub fn verb_of(operation: &str) -> String {
     kind_of(operation).rsplit('.').next().unwrap_or_default().to_lowercase()
 }
 
+/// Returns whether the [verb](verb_of) of an operation is `read` or `get`.
 pub fn is_read(operation: &str) -> bool {
     ["read", "get"].contains(&&*verb_of(operation))
 }

@@ -69,6 +69,7 @@ pub(crate) fn hash_bytes(bytes: &[u8]) -> u64 {
     hash
 }
 
+/// Hashes a disk write: a key and its new value, or `None` for a deletion.
 pub fn hash_write((key, value): &(Vec<u8>, Option<Vec<u8>>)) -> u64 {
     hash_bytes(key) ^ value.as_ref().map_or(1, |value| hash_bytes(value).rotate_left(23))
 }

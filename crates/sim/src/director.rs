@@ -50,8 +50,8 @@ use when::ArmedTrigger;
 mod answers;
 mod choices;
 mod clients;
-mod final_reads;
 mod deferred;
+mod final_reads;
 mod goals;
 mod nemesis;
 mod quiet;
@@ -403,6 +403,7 @@ impl Director {
         self.final_reads.as_ref()?.recovery.as_ref()
     }
 
+    /// Returns whether the run tests servers rather than a protocol.
     pub fn has_servers(&self) -> bool {
         self.servers.is_some()
     }

@@ -49,8 +49,11 @@ pub(crate) use scheduler::Scheduler;
 
 /// The state of a run. `F` selects the event layout and the recorder.
 pub struct Engine<P: Protocol, F: Layout<P>> {
+    /// The settings of the run.
     pub settings: Settings,
+    /// The shards, in the order of their peers' numbers.
     pub shards: Vec<Shard<P, F>>,
+    /// The virtual time, the current window and the outcome.
     pub scheduler: Scheduler,
 }
 
@@ -218,6 +221,7 @@ pub(crate) fn needs_one_shard(fault: &Fault) -> bool {
 /// A recorded run with more peers than this emits its trace events after each bucket.
 const PIECEWISE_PEERS: usize = 10_000;
 
+/// Takes a shard's recorded trace events, lets its checks read them, and passes them to `sink` in order.
 #[inline]
 pub fn emit_recorded<P: Simulable, F: Layout<P>>(shard: &mut Shard<P, F>, sink: &mut dyn FnMut(&TraceEvent)) {
     let mut record = shard.take_record();

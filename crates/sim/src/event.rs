@@ -20,6 +20,7 @@ pub trait Layout<P: Protocol>: 'static {
     type Message: Hold<P::Message>;
     /// The representation of a queued timer.
     type Timer: Hold<P::Timer>;
+    /// The trace recorder of each shard.
     type Recorder: Recording;
 }
 
@@ -40,11 +41,15 @@ where
 
 /// Defines how a message or timer is stored in a queued event: inline or boxed.
 pub trait Hold<V>: Clone + Send {
+    /// Wraps a value for the queue.
     fn hold(value: V) -> Self;
+    /// Unwraps the value.
     fn release(self) -> V;
+    /// Borrows the value.
     fn value(&self) -> &V;
 }
 
+/// A message or timer that is stored in the event itself, without a box.
 #[derive(Clone)]
 pub struct Inline<V>(V);
 
@@ -92,15 +97,19 @@ pub struct Event<M, T, C> {
     pub from: u32,
     /// The trace event that caused this one.
     pub cause: C,
+    /// What happens at the event.
     pub input: Input<M, T>,
 }
 
 pub(crate) type EventOf<P, F> =
     Event<<F as Layout<P>>::Message, <F as Layout<P>>::Timer, <<F as Layout<P>>::Recorder as Recording>::Cause>;
 
+/// The content of an [`Event`]: a message, a timer, or a step of the simulator itself.
 #[derive(Clone, Serialize, Deserialize)]
 pub enum Input<M, T> {
+    /// A message arrives at the peer.
     Message(M),
+    /// A timer of the peer fires.
     Timer(T),
     /// The oldest pending writes on the peer's disk become durable.
     Flush,
@@ -119,7 +128,9 @@ pub enum Input<M, T> {
     Direct,
     /// Tells the peer that this session with `other` has begun, or that the last one has ended if `session` is 0.
     Link {
+        /// The number of the peer at the other end of the link.
         other: u32,
+        /// The number of the new session, or 0 if the last one has ended.
         session: u32,
     },
     /// The peer notices that it has no session with this other peer, or tries to reconnect.
@@ -188,8 +199,11 @@ const _: () = assert!(size_of::<Option<Event<Boxed<[u64; 9]>, Boxed<[u64; 9]>, (
 /// An observation for the trace.
 #[derive(Clone)]
 pub struct Observed {
+    /// The kind of the trace event.
     pub kind: Kind,
+    /// The name of what was observed, such as a note or a measurement. May be empty.
     pub name: String,
+    /// The text of the trace event. May be empty.
     pub text: String,
     /// The value of a measurement, or the number of peers in a `Related` event.
     pub value: u64,
@@ -197,7 +211,7 @@ pub struct Observed {
     pub(crate) community: &'static str,
 }
 
-/// A protocol that the engine can run: a [`Simulate`], or [`Dynamic`].
+/// A protocol that the engine can run: a [`Simulate`], or [`Dynamic`](rumormill_core::dynamic::Dynamic).
 pub trait Simulable: Hosted<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static {}
 
 impl<P: Hosted<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static> Simulable for P {}

@@ -34,7 +34,8 @@ pub struct Inconclusive {
     pub gap: Gap,
     /// The cause and the remedy.
     pub text: String,
-    /// For [`Gap::Storm`] and for an endless loop, a run that shows it, in the format that [`replay`](rumormill_search::testing::replay) reads.
+    /// For [`Gap::Storm`] and for an endless loop, a run that shows it, in the format that
+    /// `rumormill_search::testing::replay` reads.
     #[serde(default)]
     pub run: Option<String>,
     #[serde(default)]
@@ -86,6 +87,7 @@ impl Inconclusive {
         Self { gap: Gap::NoEvidence, text, run: None, has_checked_nothing: false }
     }
 
+    /// Creates a reason from `text`, to which a full stop and advice on how to allow the gap are appended.
     pub fn new(gap: Gap, text: &str) -> Self {
         let allow = format!("allow = [\"{}\"] in the experiment, or Search::allow(Gap::{gap:?})", gap.name());
         Self { gap, text: format!("{text}.{WAIVER}{allow}."), run: None, has_checked_nothing: false }
@@ -129,8 +131,7 @@ impl Assessment {
     pub fn of_trace(checker: &TraceChecker) -> Self {
         let mut summary = Summary::default();
         (summary.vacuous, summary.properties) = checker.names().partition(|name| checker.vacuous().contains(name));
-        let gaps =
-            checker.undecided().iter().map(|(name, why)| undecided(&format!("{} is undecided: {why}", name)));
+        let gaps = checker.undecided().iter().map(|(name, why)| undecided(&format!("{} is undecided: {why}", name)));
         Self { summary, unapplied: Vec::new(), gaps: gaps.collect(), names: Names::default(), has_nemesis: false }
     }
 }
@@ -150,6 +151,7 @@ pub struct Witnessed {
     pub(crate) undecided: Option<String>,
     /// A run that was abandoned, as its description and its JSON.
     pub storm: Option<(String, String)>,
+    /// For each assertion of a program, the count of the runs that have satisfied it.
     #[serde(default)]
     pub assertions: Assertions,
     /// A test command that was to close a run, and did not end.
@@ -158,6 +160,7 @@ pub struct Witnessed {
     /// For hosts that bring their own tests: whether some run has had each kind of fault that the plan asks for.
     #[serde(default)]
     pub faults: BTreeMap<String, bool>,
+    /// The runs that were given up in a loop without system calls.
     #[serde(default)]
     pub stuck: StuckRuns,
     /// The time of a fault that was planned after the time limit, and that limit.
@@ -168,6 +171,7 @@ pub struct Witnessed {
 /// The runs that were given up because their faults had led a thread into a loop without system calls.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct StuckRuns {
+    /// The number of such runs.
     pub count: u64,
     /// The description and the JSON of the first.
     pub first: Option<(String, String)>,
@@ -193,6 +197,7 @@ pub(crate) enum Best {
 }
 
 impl Witnessed {
+    /// Adds the evidence of other runs. Where only the first example is kept, that of `self` takes precedence.
     pub fn merge(&mut self, other: Self) {
         other.best.into_iter().for_each(|(name, best)| self.keep(name, best));
         self.needs = self.needs.take().or(other.needs);
@@ -212,10 +217,12 @@ impl Witnessed {
         }
     }
 
+    /// Returns whether some run has had evidence for the named property.
     pub fn is_seen(&self, name: &str) -> bool {
         self.best.get(name) == Some(&Best::Seen)
     }
 
+    /// Returns whether the named property has been recorded for some run, with or without evidence.
     pub fn is_known(&self, name: &str) -> bool {
         self.best.contains_key(name)
     }

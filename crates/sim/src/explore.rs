@@ -85,12 +85,15 @@ pub fn on_threads(threads: u32, work: &(dyn Fn() + Sync)) {
     });
 }
 
+/// The identifier of an operating system thread.
 pub type ThreadId = std::thread::ThreadId;
 
+/// Returns the id of the calling thread.
 pub fn this_thread() -> ThreadId {
     std::thread::current().id()
 }
 
+/// Returns the number of threads that can run in parallel, or 1 if that is unknown.
 pub fn available_threads() -> u32 {
     std::thread::available_parallelism().map_or(1, |threads| threads.get() as u32)
 }

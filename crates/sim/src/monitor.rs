@@ -205,6 +205,7 @@ impl<P: Protocol> InvariantMonitor<P> {
         (self.every > 1 && self.violations.iter().any(over_all)).then_some(self.last_held_at)
     }
 
+    /// Returns whether this shard has found a violation.
     pub fn has_found(&self) -> bool {
         self.found_at.is_some()
     }

@@ -15,6 +15,7 @@ pub mod targets;
 /// A peer's metadata and protocol state. The field order is fixed for cache locality.
 #[repr(C)]
 pub struct Cell<P> {
+    /// The simulator's counters and flags for the peer.
     pub meta: PeerMeta,
     pub(crate) state: P,
 }

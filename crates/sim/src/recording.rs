@@ -11,10 +11,12 @@ use crate::limits::TRACE_TEXT;
 /// The event buffer is reused across windows unless its capacity exceeds this.
 const REUSED_MAX: usize = 1 << 16;
 
+/// A set of [kinds](Kind) of trace events.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Kinds(u32);
 
 impl Kinds {
+    /// The empty set.
     pub const NONE: Self = Self(0);
     const ALL: Self = Self(u32::MAX);
 
@@ -30,6 +32,7 @@ impl Kinds {
 
 /// A shard's trace recorder.
 pub trait Recording: Clone + Send + 'static {
+    /// Whether the recorder can record at all. If not, the engine is compiled without tracing.
     const ON: bool;
 
     /// A queued event's reference to the trace event that caused it.

@@ -7,6 +7,7 @@ use rumormill_core::plan::{Conditions, DiskFault, Fault, Intercept, Messages, Na
 
 use crate::Settings;
 
+/// A fault that is in effect until a recovery ends it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ActiveFault {
     /// A fault that affects one peer, as (fault name, peer).
@@ -15,6 +16,7 @@ pub enum ActiveFault {
     Partition,
     /// Overridden link conditions, identified by the `Debug` text of the senders and receivers.
     Link(String),
+    /// Network-wide conditions that differ from both the plan's usual ones and the defaults.
     Conditions,
     /// Messages held back by an intercept rule, identified by the `Debug` text of the rule's message selector.
     Hold(String),

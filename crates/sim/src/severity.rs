@@ -17,6 +17,7 @@ pub enum Severity {
 }
 
 impl Severity {
+    /// Returns the severity of a fault.
     pub fn of(fault: &Fault) -> Self {
         match fault {
             Fault::Strike { strike: Strike::Fail | Strike::FlipBit(_) | Strike::Truncate(_), .. } => Self::Damage,

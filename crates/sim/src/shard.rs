@@ -34,11 +34,11 @@ pub mod buffer;
 mod checks;
 mod churn;
 pub mod coverage;
+mod deferred;
 mod director_hooks;
 mod effects;
 mod fault_points;
 mod faults;
-mod deferred;
 pub(crate) mod guards;
 mod input;
 pub(crate) mod intercept;
@@ -92,12 +92,15 @@ pub struct Shard<P: Protocol, F: Layout<P>> {
     pub(crate) parameters: Parameters,
     /// The number of the first peer.
     pub(crate) first: u32,
+    /// The metadata and the state of each of the shard's peers, in the order of their numbers.
     pub cells: Vec<Cell<P>>,
     neighbors: Neighbors,
+    /// The pending events.
     pub calendar: Calendar<EventOf<P, F>>,
     /// The events sent to other shards in this window, indexed by destination shard.
     pub(crate) outgoing: Vec<Vec<(u64, EventOf<P, F>)>>,
     pub(crate) network: Network,
+    /// The scheduled faults. Events and hooks refer to a fault by its index here.
     pub timeline: Vec<Arc<ScheduledFault>>,
     /// For each timeline entry, whether it has been applied.
     pub(crate) happened: Vec<bool>,
@@ -128,10 +131,13 @@ pub struct Shard<P: Protocol, F: Layout<P>> {
     short_timers_at: u64,
     /// Captures states and messages during a replay.
     pub(crate) probe: Option<Box<Probe<P>>>,
+    /// The observer that is called at each [hook](observer::Hook), if there is one.
     pub observer: Option<Box<dyn observer::Observer<P>>>,
+    /// The properties to check and the violations found, if the run is checked.
     pub monitor: Option<Box<InvariantMonitor<P>>>,
     pub(crate) intercepts: Sparse<intercept::Intercepts<EventOf<P, F>>>,
     open_delays: Vec<deferred::OpenDelay<EventOf<P, F>>>,
+    /// The sessions between peers, if links have sessions.
     pub sessions: Option<Box<sessions::Sessions<EventOf<P, F>>>>,
     pub(crate) fault_points: fault_points::FaultPoints,
     /// The time of the last [`Fault::Reseed`].
@@ -150,8 +156,11 @@ pub struct Shard<P: Protocol, F: Layout<P>> {
     pub(crate) director: Option<Box<dyn Steering>>,
     /// The time of the director's next wake-up.
     director_due: Option<u64>,
+    /// The recorder of coverage, if the run records any.
     pub coverage: Option<Box<coverage::CoverageRecorder<P>>>,
+    /// The counts of handler calls and operations, if the run keeps them.
     pub activity: Option<Box<activity::ActivityRecorder>>,
+    /// The assertions that the run's programs have reported.
     pub assertions: crate::evidence::assertions::Assertions,
     /// If set, collects random losses, delays and duplicates as per-message faults. If a base latency is given, any
     /// transit time beyond it counts as a delay.

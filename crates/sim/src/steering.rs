@@ -1,4 +1,4 @@
-//! What the engine and a director ask of each other. A director affects a run only through its [`Decisions`] and answers.
+//! What the engine and a director ask of each other. A director affects a run only through its `Decisions` and answers.
 
 use std::any::Any;
 
@@ -57,9 +57,13 @@ impl std::hash::Hash for Kinds {
 /// A message on its way.
 #[derive(Clone, Copy)]
 pub struct InFlight {
+    /// The sender's number.
     pub from: u32,
+    /// The receiver's number.
     pub to: u32,
+    /// The kind of the message, as earlier releases named it.
     pub kind: &'static str,
+    /// The virtual time of arrival, in nanoseconds.
     pub arrives: u64,
 }
 

@@ -30,13 +30,17 @@ use crate::{Checks, Report, Settings, Simulate, assembly, determinism};
 
 /// A protocol and the properties to check.
 pub struct Subject {
+    /// The name of the protocol's Rust type.
     pub type_name: &'static str,
+    /// Builds the protocol's configuration from parameters.
     pub configure: Arc<Configure>,
     /// Configures a run that reuses nothing of earlier ones, if those of `configure` do.
     configure_cold: Option<Arc<Configure>>,
+    /// Copies a peer's state, if a search can branch from snapshots.
     pub clone: Option<fn(&Dynamic) -> Dynamic>,
     /// Like `clone`, for states in another process, which only an exhaustive check copies.
     pub copy: Option<fn(&Dynamic) -> Dynamic>,
+    /// Identifies a peer's state, if an exhaustive check can compare states.
     pub identify: Option<Identify>,
     checks: Checks<Dynamic>,
     /// All checks, including the sampled properties that a normal search run skips.
@@ -45,24 +49,30 @@ pub struct Subject {
     pub unchecked: Vec<&'static str>,
     /// The protocol's properties that are checked, without the built-in ones.
     pub own: Vec<&'static str>,
+    /// The coverage items that guide a search.
     pub coverage: Arc<[Coverage<Dynamic>]>,
+    /// Converts a peer's state for display.
     pub view: StateView,
     /// Derives coverage from a state, for a protocol that declares no abstract states.
     read_fields: Option<ReadFields<Dynamic>>,
-    /// The limit on the total [`cost`] of shrinking. Explaining may use another half of it.
+    /// The limit on the total `cost` of shrinking. Explaining may use another half of it.
     pub shrink_budget: u64,
+    /// Estimates a run's CPU cost deterministically, in units of events.
     pub cost: fn(&Report) -> u64,
     /// Opens a channel to a child process that can run the whole search itself.
     pub search_channel: Option<Box<SearchChannel>>,
+    /// Keeps several jobs in progress at once on the calling thread, if the subject's runs allow that.
     pub interleave: Option<Box<Interleave>>,
     /// Whether an earlier release would have run these hosts in one process.
     pub was_shared: bool,
     /// Whether explanations omit the timers and TCP control segments that have no visible effect.
     pub hides_idle_steps: bool,
+    /// Whether the peers' tasks can race, so that a run can fail without faults.
     pub has_races: bool,
     /// Says where the threads of a host wait.
     pub waits: fn(&dyn Any) -> Option<String>,
     gauge: Option<fn(&Dynamic) -> u64>,
+    /// The source of code coverage, if a search records the code that the peers reach.
     pub code_guidance: Option<Arc<dyn CodeGuidance>>,
     is_coverage_derived: bool,
     /// False for peers in other processes, whose messages are already bytes.
@@ -89,6 +99,7 @@ fn view_of<P: Simulate>(state: &dyn Any) -> Option<Tree> {
 
 type Configure = dyn Fn(&Parameters) -> Result<Config, ParameterError> + Send + Sync;
 
+/// The purpose of a run, which determines what the run checks and records.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
     /// A search run, which records coverage.
@@ -179,6 +190,7 @@ impl Subject {
         result.expect("a home performs its job")
     }
 
+    /// Returns whether a run reuses work of earlier runs.
     pub fn reuses_work(&self) -> bool {
         self.configure_cold.is_some()
     }
@@ -335,6 +347,7 @@ impl Subject {
         self
     }
 
+    /// Returns whether the named property is checked and reads the trace.
     pub fn reads_trace(&self, name: &str) -> bool {
         self.audit.properties.iter().any(|property| property.name == name && matches!(property.rule, Rule::Trace(_)))
     }
@@ -354,6 +367,7 @@ impl Subject {
         !self.is_coverage_derived && self.coverage.iter().any(|item| matches!(item.probe, Probe::States(_)))
     }
 
+    /// Returns the names of all checked properties, including the sampled ones.
     pub fn names(&self) -> Vec<&'static str> {
         self.audit.properties.iter().map(|property| property.name).collect()
     }
@@ -478,10 +492,7 @@ pub fn with_grace(is_cancelled: &dyn Fn() -> bool) -> impl Fn() -> bool {
 }
 
 /// The same for a run that has been simulated before. Hosts repeat it from their cache, so a longer one can finish.
-pub fn with_grace_to_repeat<'a>(
-    subject: &Subject,
-    is_cancelled: &'a dyn Fn() -> bool,
-) -> impl Fn() -> bool + use<'a> {
+pub fn with_grace_to_repeat<'a>(subject: &Subject, is_cancelled: &'a dyn Fn() -> bool) -> impl Fn() -> bool + use<'a> {
     delayed(is_cancelled, if subject.reuses_work() { 20 * GRACE_POLLS } else { GRACE_POLLS })
 }
 
@@ -543,6 +554,7 @@ pub struct Identity {
     pub is_pending: Option<Box<TimerFilter>>,
 }
 
+/// Returns the [`Identity`] of a peer's state, or the reason why the state has none.
 pub type Identify = fn(&Dynamic) -> Result<Identity, String>;
 
 /// Sends a line to the other process and returns the next line from it, or `None` if there is none.

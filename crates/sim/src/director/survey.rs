@@ -18,8 +18,11 @@ const SAMPLES_MAX: usize = 4096;
 /// One visit that stands for all of a run's visits with the same `key`.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Sample {
+    /// The site that was visited.
     pub site: Site,
+    /// The virtual time of the visit, in nanoseconds.
     pub time: u64,
+    /// The number of the visiting host.
     pub peer: u32,
     /// A hash of the site and of the host's previous one, which tells a reply after a sync from one before it.
     pub key: u64,

@@ -24,32 +24,51 @@ const EXTRA_WAIT: u64 = 50_000_000;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Cue {
+    /// The peer has written to its disk.
     Wrote {
+        /// The writer's number.
         peer: u32,
     },
+    /// The peer has sent a message that is on its way.
     Sent {
+        /// The sender's number.
         peer: u32,
+        /// The receiver's number.
         to: u32,
+        /// The kind of the message.
         kind: Cow<'static, str>,
     },
     /// The peer has sent a message that was lost.
     Lost {
+        /// The sender's number.
         peer: u32,
     },
+    /// The peer has entered a state.
     Entered {
+        /// The peer's number.
         peer: u32,
+        /// The name of the state.
         state: String,
     },
+    /// The peer has reached a named point.
     Reached {
+        /// The peer's number.
         peer: u32,
+        /// The name of the point.
         point: String,
     },
+    /// The peer has visited a site.
     Visited {
+        /// The peer's number.
         peer: u32,
+        /// The name of the site.
         site: String,
     },
+    /// A client's call has completed.
     Replied {
+        /// The id of the call.
         id: u64,
+        /// Whether the call is known to have succeeded.
         is_success: bool,
     },
 }
@@ -183,9 +202,11 @@ impl Tie {
 /// An entry that has yet to be applied.
 #[derive(Clone)]
 pub struct Pending {
+    /// The fault to apply.
     pub fault: Fault,
     /// The planned time since the previous entry, in nanoseconds. A tie overrides it.
     pub gap: u64,
+    /// The entry's time relative to a cue, if the entry follows one.
     pub tie: Option<Tie>,
 }
 

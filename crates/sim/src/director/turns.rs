@@ -40,6 +40,7 @@ pub struct Turn {
     pub lead: Option<Family>,
     /// A timeout that the program has set, in nanoseconds.
     pub timeout: Option<u64>,
+    /// How the run goes on after the turn.
     pub style: Style,
 }
 

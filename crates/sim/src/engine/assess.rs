@@ -6,7 +6,7 @@ use rumormill_check::general;
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::plan::{Fault, FaultKind};
-use rumormill_core::property::{Evidence, };
+use rumormill_core::property::Evidence;
 use rumormill_core::time::nanos;
 
 use super::{Control, Engine};
@@ -57,6 +57,7 @@ fn late_fault(settings: &Settings, has_director: bool) -> Option<(Duration, Dura
 }
 
 impl Assessment {
+    /// Assesses the evidence that a run has produced so far.
     pub fn of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> Self {
         let mut summary = totals_of(run);
         let mut witnessed = Witnessed::default();
@@ -75,6 +76,7 @@ impl Assessment {
 }
 
 impl Witnessed {
+    /// Adds the evidence of one run.
     pub fn add<P: Simulable, F: Layout<P>>(&mut self, run: &Engine<P, F>) {
         let has_template = run.shards[0].director.as_ref().is_some_and(|director| director.has_template());
         if has_template {

@@ -24,9 +24,11 @@ pub trait Control: Send {
     fn inject(&mut self, fault: Fault) -> Result<Duration, SettingsError>;
     /// A peer's runtime state, with at most `limit` items of each kind.
     fn inspect(&self, peerid: u32, limit: usize) -> Option<Inspection>;
+    /// Returns a peer's number of activations over all incarnations, or 0 if there is no such peer.
     fn activations(&self, peerid: u32) -> u32;
     /// Returns a peer's trace event count. Peer 0 stands for run-wide events.
     fn recorded(&self, peerid: u32) -> u64;
+    /// Returns the current virtual time. All events up to that time have occurred.
     fn now(&self) -> Instant;
     /// The time at which a fault injected now would apply.
     fn next_fault_at(&self) -> Instant;
@@ -36,8 +38,11 @@ pub trait Control: Send {
     fn events(&self) -> u64;
     /// Advances to just after `event`, but not beyond `until`. Requires [`Control::count_only`].
     fn seek(&mut self, event: EventId, until: Instant) -> Option<Found>;
+    /// Returns whether a peer exists and is up.
     fn is_up(&self, peerid: u32) -> bool;
+    /// Returns the report, whose outcome is [`Outcome::Stopped`] if the run has not ended.
     fn report(&self) -> Report;
+    /// Returns the progress of the run.
     fn status(&self) -> Status;
     /// See [`Simulation::concrete_plan`](crate::Simulation::concrete_plan).
     fn concrete_plan(&self) -> Plan;
@@ -47,7 +52,9 @@ pub trait Control: Send {
 
 /// An engine for `P`, whatever its event layout and recorder.
 pub trait TypedControl<P: Protocol>: Control {
+    /// Submits a request to a peer now. Does nothing if the peer is not up or the run has ended.
     fn request(&mut self, peerid: u32, request: P::Request);
+    /// Returns a peer's state, even if the peer is down, or `None` if there is no such peer.
     fn state(&self, peerid: u32) -> Option<&P>;
     /// Starts saving a copy of this peer's state before each activation.
     fn watch(&mut self, peerid: u32, clone: fn(&P) -> P);
@@ -56,6 +63,7 @@ pub trait TypedControl<P: Protocol>: Control {
     /// The watched peer's state right after the event that `seek` stopped at. `None` unless the peer has been activated
     /// again since that event.
     fn state_after_event(&self, peerid: u32) -> Option<&P>;
+    /// Copies the run, using `clone` for the peers' states.
     fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn TypedControl<P>>;
     /// Returns the protocol-independent and protocol-specific parts of a snapshot, or `None` if the run has state
     /// that the format lacks.

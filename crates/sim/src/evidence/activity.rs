@@ -155,6 +155,7 @@ impl Activity {
         self.operations.entry(if has_room { kind } else { "other" }.into()).or_default()
     }
 
+    /// Adds the virtual time, the counts and the names of `other`.
     pub fn add(&mut self, other: &Self) {
         self.virtual_time = self.virtual_time.saturating_add(other.virtual_time);
         self.handlers.start += other.handlers.start;

@@ -96,6 +96,7 @@ impl Summary {
         [seeds, branches, events, sent, dropped, crashes, faults_planned, faults_applied, abandoned]
     }
 
+    /// Adds the [totals](Self::totals) and the activity of `other`, which stays unchanged.
     pub fn add(&mut self, other: &mut Self) {
         self.totals().into_iter().zip(other.totals()).for_each(|(sum, count)| *sum += *count);
         self.activity.add(&other.activity);

@@ -45,6 +45,7 @@ pub(crate) struct FaultState {
 pub enum Held<W> {
     /// The writes of one activation.
     Writes {
+        /// The virtual time at which the writes are due to become durable, in nanoseconds.
         durable_at: u64,
         /// The writes, in the order in which they were issued.
         writes: Vec<Write>,

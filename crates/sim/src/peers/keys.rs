@@ -19,6 +19,7 @@ pub struct Keys {
 }
 
 impl Keys {
+    /// Creates the keys of peers 1 to `peers`. Each is derived from `seed` on first use.
     pub fn new(seed: u64, peers: u32) -> Self {
         Self { seed, peers, made: OnceLock::new(), verified: Mutex::default() }
     }

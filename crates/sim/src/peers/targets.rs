@@ -37,6 +37,7 @@ pub(crate) enum TargetState {
 }
 
 impl Targets {
+    /// Creates an empty set of targets for a shard with this number of peers.
     pub fn new(peers: u32) -> Self {
         Self { peers: peers as usize, all: Vec::new() }
     }

@@ -20,8 +20,11 @@ const END_DELAY: u64 = 250_000_000;
 
 /// The time, peer and cause of an activation.
 pub struct Trigger<C> {
+    /// The virtual time, in nanoseconds.
     pub time: u64,
+    /// The peer's 0-based index within its shard.
     pub index: usize,
+    /// The trace event that caused the activation.
     pub cause: C,
 }
 
@@ -202,6 +205,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.cells[index].meta.set(HELD, !idle);
     }
 
+    /// Counts and records the delivery of a message from peer `from`, and calls the receiver's `on_message`.
     #[inline]
     pub fn deliver(&mut self, trigger: Trigger<CauseOf<P, F>>, from: u32, message: P::Message) {
         self.tally.messages.delivered += 1;
@@ -212,6 +216,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.activate(trigger, Entry::Message, input, |state, cx| state.on_message(cx, sender, message));
     }
 
+    /// Records that a timer has fired, and calls the peer's `on_timer`.
     #[inline]
     pub fn fire(&mut self, trigger: Trigger<CauseOf<P, F>>, timer: F::Timer) {
         self.notify(&trigger, Hook::Timer(timer.value()));

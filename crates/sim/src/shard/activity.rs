@@ -17,6 +17,7 @@ use crate::event::{Input, Layout, Observed, Simulable};
 use crate::evidence::{Activity, Handlers, Runs};
 use crate::peers::UP;
 
+/// Counts the handler calls and operations of a shard's peers, and tracks their programs and commands.
 #[derive(Default)]
 pub struct ActivityRecorder {
     handlers: Handlers,

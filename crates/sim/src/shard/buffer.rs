@@ -26,21 +26,32 @@ use crate::recording::{Kinds, name_of, text_of, text_of_arguments};
 /// Effects are buffered during the activation and applied after it. Only then is it known whether the activation wrote
 /// to disk, in which case they must wait until the write is durable.
 pub enum Effect<P: Protocol> {
+    /// Sends a message.
     Send {
+        /// The receiver.
         to: PeerId,
+        /// The message to send.
         message: P::Message,
     },
+    /// Sets a timer.
     SetTimer {
+        /// The delay until the timer fires.
         after: Duration,
+        /// The value that `on_timer` receives.
         timer: P::Timer,
     },
+    /// Reports progress towards a target, which is met when `current >= goal`.
     Progress {
+        /// The target's index in the shard's [`Targets`].
         target: u16,
+        /// The value that the peer has reached.
         current: u64,
+        /// The value that meets the target.
         goal: u64,
     },
     /// A disk write, and whether later effects must wait until it is durable.
     Persist(Box<Write>, bool),
+    /// Marks the peer as done.
     Done,
     /// An observation for the trace. Only [`Kind::Crashed`] also has an effect: it halts the peer.
     Observe(Box<Observed>),
@@ -48,7 +59,9 @@ pub enum Effect<P: Protocol> {
     Skipped(Kind),
     /// The peer's later messages to `other` belong to this session.
     SendIn {
+        /// The number of the peer at the other end of the session.
         other: u32,
+        /// The number of the session.
         session: u32,
     },
 }
@@ -81,6 +94,7 @@ pub struct EffectBuffer<'a, P: Protocol, const RECORDING: bool> {
 }
 
 impl<'a, P: Protocol, const RECORDING: bool> EffectBuffer<'a, P, RECORDING> {
+    /// Creates a buffer that appends to `effects`. `kinds` are the kinds of trace events that are recorded.
     #[inline]
     pub fn new(effects: &'a mut Vec<Effect<P>>, targets: &'a mut Targets, kinds: Kinds) -> Self {
         Self { effects, targets, wrote: false, kinds }
@@ -203,21 +217,33 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
 
 /// Provides signing, disk reads and fault points to one activation.
 pub struct ShardHost<'a, W> {
+    /// The signing keys of all peers.
     pub keys: &'a Keys,
+    /// The shard's disks, by the index of their peer within the shard.
     pub disks: &'a Sparse<Disk<W>>,
+    /// The number of the shard's first peer.
     pub first: u32,
+    /// The number of peers in the whole run.
     pub peers: u32,
+    /// Returns whether the fault point with this name fires now.
     pub fault_point: &'a dyn Fn(&str) -> bool,
+    /// Returns the sites whose visits the peer is to report.
     pub watched_sites: &'a dyn Fn() -> SiteSet,
+    /// Reports a visit of a site, and returns the strike that hits there, if any.
     pub visit_site: &'a dyn Fn(&Site) -> Option<Strike>,
+    /// Returns the sum of the jumps of the peer's clock, in nanoseconds.
     pub clock_steps: &'a dyn Fn() -> i64,
+    /// Returns the command line that the plan has last set for the peer, if any.
     pub command: &'a dyn Fn() -> Option<Vec<String>>,
     /// Whether the handler has read its disk.
     pub has_read: Cell<bool>,
+    /// The circumstances of the activation, such as the peer's incarnation.
     pub situation: Situation,
     /// Set when the handler delays its graceful stop.
     pub delays_stop: &'a Cell<bool>,
+    /// Keeps the run from ending for a moment.
     pub delay_end: &'a dyn Fn(),
+    /// Whether the run would be over if no peer had delayed its end.
     pub is_past_end: bool,
 }
 

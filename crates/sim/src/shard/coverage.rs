@@ -33,6 +33,7 @@ pub struct Hit {
     pub item: usize,
     /// A hash of the item and its value.
     pub key: u64,
+    /// The virtual time of the activation, in nanoseconds.
     pub time: u64,
     /// The peer that was activated.
     pub peer: u32,
@@ -45,21 +46,24 @@ impl Hit {
         value.wrapping_add(mix(item as u64))
     }
 
-    /// The inverse of [`Hit::key_of`].
+    /// The inverse of `Hit::key_of`.
     pub fn value_of(item: usize, key: u64) -> u64 {
         key.wrapping_sub(mix(item as u64))
     }
 }
 
+/// Records the coverage values that one run reaches, the timeouts that its peers set, and its work.
 pub struct CoverageRecorder<P: Protocol> {
     items: Arc<[Coverage<P>]>,
     /// For each peer, hashes of the last state that it entered and of its last step.
     last: Vec<(u64, u64)>,
+    /// The tracker of changes in the fields of the peers' states, if coverage is derived from those.
     pub fields: Option<FieldChanges<P>>,
     /// Returns the work of a peer since its start, if its activations differ much in that. And the last such readings.
     pub(crate) gauge: Option<fn(&P) -> u64>,
     readings: Vec<u64>,
     seen: Sparse<()>,
+    /// The first hit of each value, in the order of occurrence.
     pub hits: Vec<Hit>,
     /// One timeout of each [`magnitude`] that the peers have set.
     pub timeouts: Vec<u64>,

@@ -39,6 +39,7 @@ pub enum Hook<'a, P: Protocol> {
     SetTimer(u64, &'a P::Timer),
 }
 
+/// Follows a shard's execution through [hooks](Hook), and may take over its scheduling.
 pub trait Observer<P: Protocol>: Any + Send {
     /// Handles a hook. Returns `true` if the observer, rather than the shard, schedules messages, timers and requests.
     fn observe(&mut self, time: u64, peer: u32, event: EventId, hook: Hook<'_, P>) -> bool;

@@ -37,4 +37,3 @@ pub fn finish(run: &mut CheckedEngine, events: u64, is_cancelled: &dyn Fn() -> b
     advance_within(run, Instant::MAX, 10 * events + EXTRA_EVENTS, &mut |_| {}, is_cancelled)?;
     Some(run.report())
 }
-

@@ -41,6 +41,7 @@ impl Tree {
         }
     }
 
+    /// Returns the field of a struct, or the entry of a map, with this name.
     pub fn field(&self, name: &str) -> Option<&Self> {
         self.fields().iter().find(|(known, _)| known == name).map(|(_, tree)| tree)
     }

@@ -40,9 +40,13 @@ pub(super) enum Move {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Family {
+    /// Reboots and crashes.
     Restarts,
+    /// Failed syncs, full disks and damaged data.
     Disks,
+    /// Pauses of a peer, and strikes that stall or slow down a server.
     Pauses,
+    /// All other moves, such as kills, network faults, clock faults and calls.
     Others,
 }
 
