@@ -403,6 +403,7 @@ impl Director {
         self.final_reads.as_ref()?.recovery.as_ref()
     }
 
+    /// Returns whether the run tests servers rather than a protocol.
     pub fn has_servers(&self) -> bool {
         self.servers.is_some()
     }
