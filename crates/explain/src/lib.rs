@@ -1,12 +1,12 @@
 //! Explains a failing run by running it again.
 //!
-//! The [`journal`] records the run as *steps*: its faults, and the activations of its peers. A safety violation of a
-//! protocol is [reduced](reduce) to the steps needed to reproduce it. A liveness failure persists whichever step is
-//! removed, and runs of processes are expensive, so there the steps are [ranked](rank) instead. Either way,
-//! [`analysis`] chooses the steps to show, and they are described as they are in the *whole* run, the one with all its
+//! The `journal` records the run as *steps*: its faults, and the activations of its peers. A safety violation of a
+//! protocol is reduced to the steps needed to reproduce it. A liveness failure persists whichever step is
+//! removed, and runs of processes are expensive, so there the steps are ranked instead. Either way,
+//! `analysis` chooses the steps to show, and they are described as they are in the *whole* run, the one with all its
 //! steps.
 //!
-//! An explanation has a short [`story`] for the screen, the [list of steps](narrate), the [final states](states) and
+//! An explanation has a short `story` for the screen, the list of steps, the final states and
 //! remarks. It is plain data and a function of the settings, so a counterexample stores no schedule.
 //!
 //! A *machine* is a peer that runs real programs on the simulated Linux. Times are nanoseconds since the run's start.

@@ -1,8 +1,8 @@
 //! Decides whether a saved failure is fixed.
 //!
 //! One pass of the saved run proves little, since any change of the code shifts the timing. So its
-//! [neighbours](crate::neighbours) run too, until so many have passed that their old rate of failures would
-//! have shown. And since a change can move the bug beyond the reach of all neighbours, a [new search](afresh) must pass
+//! neighbours run too, until so many have passed that their old rate of failures would
+//! have shown. And since a change can move the bug beyond the reach of all neighbours, a new search must pass
 //! as well.
 
 mod afresh;

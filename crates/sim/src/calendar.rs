@@ -73,6 +73,12 @@ impl FarList {
     const EMPTY: Self = Self { list: List::EMPTY, offset_min: u32::MAX };
 }
 
+impl<E: Entry> Default for Calendar<E> {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 impl<E: Entry> Calendar<E> {
     /// Creates an empty calendar.
     pub fn new() -> Self {

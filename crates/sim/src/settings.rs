@@ -23,7 +23,7 @@ pub struct Settings {
     /// The network, disk, faults and churn.
     pub plan: Plan,
     /// The parameters from which the protocol's configuration is built. [`Simulation`](crate::Simulation) needs them
-    /// only if the plan changes some ([`Fault::Set`](rumormill_core::plan::Fault::Set)).
+    /// only if the plan changes some ([`Fault::Set`]).
     pub parameters: Parameters,
     /// The number of threads, capped at one per peer. Each runs one shard. It does not affect the result.
     pub threads: u32,

@@ -9,7 +9,7 @@ use super::continuation::{Continuations, Unsettled};
 use super::space::{Id, Space, Stop};
 use super::successors::{Move, PEERS, Step, Successors, lock};
 use super::verdict::Extent;
-use super::visited::{Segment, Visited};
+use super::visited::Visited;
 use crate::budgets::Budgets;
 use crate::{Progress, Search};
 use rumormill_sim::catch_panic;

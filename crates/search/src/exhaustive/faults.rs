@@ -198,7 +198,7 @@ pub(super) fn lasting(model: &Model<'_>) -> BTreeSet<&'static str> {
     let mut names = BTreeSet::from_iter(remove_redundant_recoveries(&mut settings).into_iter().filter_map(name));
     let kills = |fault: &Fault| matches!(fault, Fault::Nemesis(nemesis) if nemesis.kinds.contains(&FaultKind::Kill));
     if settings.plan.faults.iter().any(|timed| kills(&timed.fault)) {
-        names.push("peers that stay down");
+        names.insert("peers that stay down");
     }
     names
 }

@@ -313,7 +313,7 @@ impl<'a> Space<'a> {
                 false => next_sample.sample < SAMPLES && outcomes.len() < results_max,
             };
             if goes_on {
-                untried.push(next_sample);
+                untried.insert(next_sample);
             }
         }
         self.used.sampled_draws |= !drawn.values().all(Draws::is_complete);

@@ -245,7 +245,7 @@ impl Model<'_> {
                 }
             }
             Action::Request { text, .. } => {
-                if let Ok(request) = Dynamic::parse_request(cx.config, text) {
+                if let Some(request) = Dynamic::parse_request(cx.config, text) {
                     state.on_request(cx, request);
                 }
             }

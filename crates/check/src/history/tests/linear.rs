@@ -7,7 +7,7 @@ use stateright::semantics::{ConsistencyTester, LinearizabilityTester, Sequential
 
 use super::random::reads_and_writes;
 use crate::history::linear::{immediate_linearizability, linearizability};
-use crate::history::{Builder, Kind, Operation, OperationId, Order, SessionHistory, Value, Verdict, causal};
+use crate::history::{Builder, Kind, Operation, Order, SessionHistory, Value, Verdict, causal};
 
 fn check(write: impl FnOnce(&mut Builder)) -> Verdict {
     let mut build = SessionHistory::build();
