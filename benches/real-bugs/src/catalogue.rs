@@ -3,7 +3,7 @@
 
 use rumormill_core::plan::{FaultKind, Nemesis, Plan};
 use rumormill_core::{Duration, Launch, Parameters, Value};
-use rumormill_search::{Subject};
+use rumormill_search::Subject;
 use rumormill_sim::{Settings, Simulate};
 
 use crate::raft::Raft;

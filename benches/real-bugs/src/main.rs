@@ -12,8 +12,8 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use catalogue::{BUGS, Bug, LATEST, Version};
-use rumormill_sim::Settings;
 use rumormill_search::{Finding, Progress, Search};
+use rumormill_sim::Settings;
 use rustix::time::{ClockId, clock_gettime};
 
 const USAGE: &str = "\

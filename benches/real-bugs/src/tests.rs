@@ -2,9 +2,9 @@
 
 use rumormill_core::plan::{Fault, Intercept, Latency, Messages, Peers, Plan};
 use rumormill_core::{Duration, Launch};
-use rumormill_sim::Settings;
-use rumormill_search::{Search, Subject};
 use rumormill_search::testing::{Failure, Summary};
+use rumormill_search::{Search, Subject};
+use rumormill_sim::Settings;
 
 use crate::raft::Raft;
 

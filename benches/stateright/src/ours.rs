@@ -4,8 +4,8 @@ use rumormill_check::jepsen::Checker;
 use rumormill_core::property::Property;
 use rumormill_core::view::INVOKED;
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
-use rumormill_sim::Settings;
 use rumormill_search::{Budgets, Exhaustive};
+use rumormill_sim::Settings;
 use serde::{Deserialize, Serialize};
 
 use crate::servers::{EMPTY, Message, SERVERS, Server};
