@@ -20,9 +20,10 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use catalogue::{Strategy, System, counterexample_file, deep_systems, systems};
 use rumormill_core::plan::Fault;
 use rumormill_search::{Counterexample, Exhaustive, Finding, Progress, Verdict};
+
+use catalogue::{Strategy, System, counterexample_file, deep_systems, systems};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -37,11 +37,12 @@ const BANNED: [(&str, &str); 29] = [
 ];
 
 /// Permitted uses that cannot affect a run's determinism, as pairs of file and banned identifier.
-const ALLOWED: [(&str, &str); 13] = [
+const ALLOWED: [(&str, &str); 14] = [
     ("crates/sim/src/engine/threads.rs", "std::thread"),
     ("crates/sim/src/explore.rs", "std::thread"),
     ("crates/search/src/testing/check.rs", "println!("),
     ("crates/search/src/case.rs", "std::fs"),
+    ("crates/search/src/counterexample.rs", "std::env::var"),
     ("crates/search/src/kept.rs", "std::fs"),
     ("crates/search/src/exhaustive/breadth_first.rs", "std::thread"),
     ("crates/search/src/pipeline/remote.rs", "std::time::Instant"),

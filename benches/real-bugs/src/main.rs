@@ -7,14 +7,15 @@ mod replica;
 mod tests;
 mod versions;
 
-use std::process::ExitCode;
-use std::sync::OnceLock;
+use std::process::{ExitCode};
+use std::sync::{OnceLock};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use catalogue::{BUGS, Bug, LATEST, Version};
 use rumormill_search::{Finding, Progress, Search};
-use rumormill_sim::Settings;
+use rumormill_sim::{Settings};
 use rustix::time::{ClockId, clock_gettime};
+
+use catalogue::{BUGS, Bug, LATEST, Version};
 
 const USAGE: &str = "\
 usage: cargo run --release -- [NUMBER..] [--seconds=S] [--fixed=S] [--seed=N] [--explain]

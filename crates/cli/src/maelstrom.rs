@@ -8,7 +8,7 @@ use std::path::Path;
 use anyhow::{Context as _, anyhow};
 use rumormill_core::Outcome;
 use rumormill_core::plan::{Latency, Network, Plan};
-use rumormill_programs::maelstrom::{Options, Report, Results, run_with_report};
+use rumormill_programs::maelstrom::{Options, Report, Results, run};
 use rumormill_trace::{Messages, Mode, Recorder, RunFile, Violation};
 use serde_json::{Value, json};
 
@@ -90,7 +90,7 @@ fn test(options: &Options, runs: &Path, should_print: bool, interrupt: &Interrup
     let mut file = recorder.file().clone();
     let nodes = output::plural(options.nodes.len() as u64, "node");
     output::note(&format!("testing {} on {nodes} for {:?}", options.workload.name(), options.time_limit));
-    let report = match run_with_report(options, &folder.join("node-logs"), &mut recorder, &|| interrupt.is_asked()) {
+    let report = match run(options, &folder.join("node-logs"), &mut recorder, &|| interrupt.is_asked()) {
         Ok(report) => report,
         Err(error) => {
             recorder.finish(RunFile { outcome: Some(Outcome::Failed), error: Some(error.clone()), ..file })?;

@@ -12,15 +12,15 @@ use rumormill_core::facts::Symptom;
 use rumormill_core::plan::{Fault, Plan, Timed};
 use rumormill_core::time::nanos;
 use rumormill_core::{Instant, Outcome};
-
-use super::journal::{Input, Step};
-use super::runs::Depth;
-use super::{Explainer, Recorded};
 use rumormill_sim::engine::Control;
 use rumormill_sim::recoveries::{is_input, is_recovery, remove_redundant_recoveries};
 use rumormill_sim::subject::variation::{fails_like, finish, retimed};
 use rumormill_sim::subject::{Purpose, guarded};
 use rumormill_sim::{Report, Settings};
+
+use super::journal::{Input, Step};
+use super::runs::Depth;
+use super::{Explainer, Recorded};
 
 /// The bounds of the number of neighbours at each moment.
 const RUNS_MIN: u64 = 3;

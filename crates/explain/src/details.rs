@@ -8,16 +8,16 @@ use rumormill_core::explanation::Change;
 use rumormill_core::facts::{JournalKey, Payload};
 use rumormill_core::trace::{COMPLETED, GAVE_UP, Kind, OUTPUT, REACHED};
 use rumormill_core::view::{CELL, FAILED, INVOKED, LOG, MATRIX, RETURNED, ROLE};
-
-use super::journal::Input;
-use super::losses::Losses;
-use super::narrate::shorten_to;
 use rumormill_sim::catch_panic;
 use rumormill_sim::event::Observed;
 use rumormill_sim::recording::text_within;
 use rumormill_sim::shard::buffer::Effect;
 use rumormill_sim::subject::{StateView, Subject};
 use rumormill_sim::tree::{Tree, bytes_text, changes};
+
+use super::journal::Input;
+use super::losses::Losses;
+use super::narrate::shorten_to;
 
 /// How the path of a change begins if it is that of a published view, and not of a field of the state.
 pub(super) const VIEW_PREFIX: &str = "view.";

@@ -8,10 +8,10 @@ use rumormill_core::explanation::Names;
 use rumormill_core::facts::{Author, ClientCall, Symptom};
 use rumormill_core::trace::{COMPLETED, Event, GAVE_UP, Kind, LABEL};
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
+use rumormill_sim::calls;
 
 use super::commands::Commands;
 use super::output::Output;
-use rumormill_sim::calls;
 
 /// A client's call, or an operation that a peer has begun by itself.
 pub(super) struct Operation {

@@ -8,12 +8,12 @@ use rumormill_core::coverage::hash;
 use rumormill_core::dynamic::{Dynamic, Message, Timer};
 use rumormill_core::trace::{EventId, TCP_CONTROL, TCP_RETRANSMISSION};
 use rumormill_core::{Link, Wire, facts};
-
-use super::details::{Describer, Details, whole_text};
-use super::script::{Payload, Pending, Script};
 use rumormill_sim::engine::CheckedEngine;
 use rumormill_sim::recording::text_of;
 use rumormill_sim::shard::observer::{Hook, Observer};
+
+use super::details::{Describer, Details, whole_text};
+use super::script::{Payload, Pending, Script};
 
 /// A fault or an activation.
 #[derive(Clone, Copy, Debug)]

@@ -43,11 +43,11 @@ use rumormill_core::plan::{Fault, Peers};
 use rumormill_core::time::nanos;
 use rumormill_core::trace::EventId;
 use rumormill_core::{Outcome, Parameters};
+use rumormill_sim::subject::{Subject, guarded};
+use rumormill_sim::{Report, Settings};
 
 use analysis::{Analysis, Selection};
 use journal::{Input, Step};
-use rumormill_sim::subject::{Subject, guarded};
-use rumormill_sim::{Report, Settings};
 use runs::{Depth, Recorded};
 use script::Matching;
 

@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, VecDeque};
 
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::facts::{Author, FileChange, Harm, JournalKey, LostChange};
-
 use rumormill_sim::shard::buffer::Effect;
 
 /// The maximum number of records that are kept for each peer, and of losses in a run. The oldest are dropped.

@@ -7,12 +7,12 @@ use rumormill_core::explanation::{self, Change};
 use rumormill_core::plan::words::span;
 use rumormill_core::plan::{DiskFate, Fault, Peers};
 use rumormill_core::{Instant, Link};
+use rumormill_sim::report::counted;
 
 use super::Recorded;
 use super::details::{Details, Note, SentMessage, Write, WriteKind};
 use super::journal::{Input, Sent, Step};
 use super::output::Output;
-use rumormill_sim::report::counted;
 
 /// The maximum number of state changes listed per step. The same limit applies to notes, and to other effects.
 const ITEMS_MAX: usize = 12;

@@ -3,10 +3,10 @@
 use rumormill_core::behaviour::Behaviour;
 use rumormill_core::plan::{Fault, FileSystemModel, FirstStart, Timed};
 use rumormill_core::{Duration, Instant, Outcome};
-
-use super::Explainer;
 use rumormill_sim::engine::Control;
 use rumormill_sim::subject::{Purpose, advance, with_grace, with_grace_to_repeat};
+
+use super::Explainer;
 
 const NEEDS_FRESH_START: &str = "This failure needs a power cut within about 30 s of a host's first start, before \
     Linux has written its first files to the disk. To search past it, add at(\"0s\", first_start(\"durable\")) to the \

@@ -7,12 +7,12 @@ use std::time::Duration;
 use rumormill_core::coverage::hash;
 use rumormill_core::facts::Payload;
 use rumormill_core::plan::words::span;
+use rumormill_sim::report::counted;
 
 use super::Recorded;
 use super::journal::{Input, Journal, Step};
 use super::narrate::{self, left_out, seconds, shorten_to};
 use super::output::pattern;
-use rumormill_sim::report::counted;
 
 /// A step repeats if there are at least this many like it.
 const REPEATS_MIN: usize = 4;

@@ -5,17 +5,17 @@ use std::ops::Range;
 
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Outcome};
+use rumormill_sim::engine::{CheckedEngine, Control};
+use rumormill_sim::shard::activity::activity_of;
+use rumormill_sim::subject::liveness::is_liveness_failure;
+use rumormill_sim::subject::{Purpose, Subject, advance, advance_within, with_grace_to_repeat};
+use rumormill_sim::{Report, Settings, catch_panic};
 
 use super::details::Describer;
 use super::facts::Facts;
 use super::journal::{Journal, Step};
 use super::script::{self, Matching};
 use super::{ExplainError, Explainer, REDUCED_MAX};
-use rumormill_sim::engine::{CheckedEngine, Control};
-use rumormill_sim::shard::activity::activity_of;
-use rumormill_sim::subject::liveness::is_liveness_failure;
-use rumormill_sim::subject::{Purpose, Subject, advance, advance_within, with_grace_to_repeat};
-use rumormill_sim::{Report, Settings, catch_panic};
 
 /// How many events a replay may have, beyond ten times those of the failing run.
 const EXTRA_EVENTS_MAX: u64 = 10_000;

@@ -12,13 +12,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use rumormill_core::dynamic::{Message, Timer};
 use rumormill_core::trace::EventId;
 use rumormill_core::{Link, Outcome};
-
-use super::journal::{Input, Journal, Step};
 use rumormill_sim::calendar::{BUCKET_BITS, Calendar};
 use rumormill_sim::engine::{CheckedEngine, Control, emit_recorded};
 use rumormill_sim::event::{self, Event, Hold};
 use rumormill_sim::recording::Caused;
 use rumormill_sim::shard::activate::Trigger;
+
+use super::journal::{Input, Journal, Step};
 
 /// The maximum number of pending messages per peer, bounded because each step scans them. A replay drops the excess.
 const PENDING_MAX: usize = 2_000;

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 
 use rumormill_core::plan::{Fault, Intercept};
 use rumormill_core::time::nanos;
+use rumormill_sim::recoveries::is_input;
+use rumormill_sim::report::counted;
 
 use super::facts::Operation;
 use super::journal::{Input, Journal, Step};
 use super::rank::Scores;
 use super::{Explainer, Recorded, STEPS_MAX, exchanges, routine};
-use rumormill_sim::recoveries::is_input;
-use rumormill_sim::report::counted;
 
 /// The maximum number of faults to show when no replay has confirmed that they are needed for the failure.
 const FAULTS_MAX: usize = 10;

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use rumormill_core::explanation::{Explanation, Step};
+use rumormill_sim::engine::{Control, TypedControl};
+use rumormill_sim::tree::Tree;
 
 use super::Recorded;
 use super::details::Describer;
 use super::narrate::{VALUE_MAX, shorten_to};
-use rumormill_sim::engine::{Control, TypedControl};
-use rumormill_sim::tree::Tree;
 
 /// The maximum number of rows in the table.
 const ROWS_MAX: usize = 20;

@@ -15,6 +15,7 @@ use std::collections::BTreeSet;
 
 use rumormill_core::Instant;
 use rumormill_core::explanation::{Explanation, Highlight};
+use rumormill_sim::report::counted;
 
 use super::analysis::Analysis;
 use super::cause::Cause;
@@ -22,7 +23,6 @@ use super::journal::Step;
 use super::losses::Loss;
 use super::narrate::{left_out, seconds};
 use super::{Explainer, Recorded, wording};
-use rumormill_sim::report::counted;
 
 /// What a headline calls several servers, or unknown ones.
 pub(super) const SERVICE: &str = "the service";

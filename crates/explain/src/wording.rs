@@ -6,11 +6,11 @@ use rumormill_core::Outcome;
 use rumormill_core::explanation::{Change, Names, Step};
 use rumormill_core::facts::quotation::without_output;
 use rumormill_core::facts::{FileChange, Symptom};
+use rumormill_sim::Report;
 use serde_json::{Map, Value};
 
 use super::details::VIEW_PREFIX;
 use super::narrate::{MARK, shorten_to};
-use rumormill_sim::Report;
 
 /// The maximum number of characters of a message that a step quotes.
 const INPUT_MAX: usize = 90;

@@ -68,7 +68,7 @@ pub use node::{
     Call, DiskReader, Indications, Member, Node, NodeError, NodeHandle, NodeSettings, NodeStatus, OfflineDisk,
     RequestError, Stopped,
 };
-pub use process::{PeerError, peer_main, peer_main_with};
+pub use process::{PeerError, peer_main};
 pub use record::{PeerRecord, RecordError};
 pub use supervisor::{LaunchConfig, Messages, NetReport, Remote, StartError, Supervisor, TargetReport};
 pub use usage::{Usage, usage};

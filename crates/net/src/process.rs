@@ -77,19 +77,11 @@ pub enum PeerError {
 }
 
 /// The main function of a peer process: runs the peers of `assignment` until the supervisor stops them. The process
-/// does not outlive its parent.
+/// does not outlive its parent. `configure` is usually [`Launch::config`].
 ///
 /// # Errors
 /// When the peers cannot be set up, or the supervisor is lost.
-pub fn peer_main<P: Launch + 'static>(assignment: Assignment) -> Result<(), PeerError> {
-    run_process(assignment, &|parameters| P::config(parameters).map(Config::new::<P>))
-}
-
-/// Like [`peer_main`], but builds the configuration with `configure` instead of [`Launch::config`].
-///
-/// # Errors
-/// As [`peer_main`].
-pub fn peer_main_with<P: Launch + 'static>(
+pub fn peer_main<P: Launch + 'static>(
     assignment: Assignment,
     configure: impl Fn(&Parameters) -> Result<P::Config, ParameterError>,
 ) -> Result<(), PeerError> {

@@ -21,7 +21,7 @@ mod workloads;
 pub use network::{Traffic, fuzz};
 pub use options::{Distribution, FaultKind, NODES_MAX, Options, Topology, WORKERS_MAX, Workload};
 pub use report::{Counts, Report, Results, Step};
-pub use runner::{run, run_with_report};
+pub use runner::run;
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use simulated::deploy;

@@ -2,17 +2,17 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::Checked;
 use rumormill_core::explanation::Explanation;
 use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome};
+use rumormill_experiment::Problem;
 use rumormill_search::Subject;
 use rumormill_sim::{Settings, StopRule};
 use rumormill_trace::{Build, RunFile};
 use serde::Serialize;
 
 use super::Workbench;
-use rumormill_experiment::Problem;
+use crate::Checked;
 
 /// The virtual time between two reports of a replay's progress.
 const STEP: Duration = Duration::from_millis(50);

@@ -4,19 +4,19 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant as Wall};
 
-use crate::{Checked, Runnable, Simulated};
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::plan::{Plan, Timed};
 use rumormill_core::property::Gap;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Instant, Outcome};
+use rumormill_experiment::Setup;
 use rumormill_sim::subject::liveness::without_faults;
 use rumormill_sim::{Report, Settings, catch_panic};
 use rumormill_trace::{Messages, RunFile, Target};
 
 use super::gauges::Gauges;
 use super::{Mode, Resolved, RunRequest, Workbench};
-use rumormill_experiment::Setup;
+use crate::{Checked, Runnable, Simulated};
 
 /// The virtual time between checks for cancellation.
 const SLICE: Duration = Duration::from_millis(100);

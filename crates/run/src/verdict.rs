@@ -2,16 +2,15 @@
 
 use std::time::Duration;
 
-use crate::Checked;
 use rumormill_check::TraceChecker;
-use rumormill_core::Outcome;
 use rumormill_core::trace::{Event, EventId, Kind, Sink};
-use rumormill_core::{Instant, PeerId};
+use rumormill_core::{Instant, Outcome, PeerId};
 use rumormill_search::Assessment;
 use rumormill_sim::Report;
 use rumormill_trace::Violation;
 
 use super::start::{End, EventSinks, Running};
+use crate::Checked;
 use crate::checks::recorded;
 
 /// The virtual time between checks for a stop request while a run is replayed to locate a violation.

@@ -8,16 +8,16 @@ use rumormill_core::facts::Symptom;
 use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::property::Violation;
 use rumormill_core::{Duration, Instant, Outcome, Rng};
-
-use crate::Case;
-use crate::corpus::Path;
-use crate::jobs::{JobOutput, Worker, fault_window, take_coverage, take_turn};
-use crate::part::Failed;
 use rumormill_sim::director::{Director, Style, Turn};
 use rumormill_sim::draws::part_of;
 use rumormill_sim::engine::{CheckedEngine, Control};
 use rumormill_sim::subject::{advance_within, reason};
 use rumormill_sim::{Report, Settings};
+
+use crate::Case;
+use crate::corpus::Path;
+use crate::jobs::{JobOutput, Worker, fault_window, take_coverage, take_turn};
+use crate::part::Failed;
 
 /// How long a branch goes on after its faults before it may end early, as divisors of the planned time of faults. For
 /// example, a long branch goes on for between a twentieth and half of that time.

@@ -10,12 +10,12 @@ use rumormill_core::escape::shell_word;
 use rumormill_core::plan::Plan;
 use rumormill_core::property::{Property, rename_stored};
 use rumormill_core::{Parameters, Topology, Value};
+use rumormill_sim::{Report, Settings, Simulate, StopRule};
 use serde::{Deserialize, Serialize};
 
 use crate::neighbours::Neighbourhood;
 use crate::origin::Origin;
 use crate::{CargoTest, Subject};
-use rumormill_sim::{Report, Settings, Simulate, StopRule};
 
 const FORMAT: u32 = 1;
 

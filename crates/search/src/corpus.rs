@@ -11,13 +11,13 @@ use std::sync::Arc;
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
 use rumormill_core::facts::Site;
-use serde::{Deserialize, Serialize};
-
-use crate::Growth;
 use rumormill_sim::director::{Sample, Turn};
 use rumormill_sim::draws::weighted;
 use rumormill_sim::peers::Sparse;
 use rumormill_sim::shard::coverage::{Hit, magnitude};
+use serde::{Deserialize, Serialize};
+
+use crate::Growth;
 
 /// The chance that a new moment replaces a stored one although it is not cheaper.
 const REPLACEMENT_CHANCE: f64 = 0.1;

@@ -7,16 +7,16 @@ use rumormill_core::Outcome;
 use rumormill_core::explanation::{Explanation, Names, SCREEN_LINES};
 use rumormill_core::plan::{Fault, Plan};
 use rumormill_explain::explain_failure;
+use rumormill_sim::recoveries::{is_input, is_recovery};
+use rumormill_sim::report::counted;
+use rumormill_sim::subject::violations;
+use rumormill_sim::{Report, Settings};
 use serde::{Deserialize, Serialize};
 
 use crate::neighbours::Neighbourhood;
 use crate::origin::Origin;
 use crate::part::FailedRun;
 use crate::{Case, Cause, Search, Subject, rounds};
-use rumormill_sim::recoveries::{is_input, is_recovery};
-use rumormill_sim::report::counted;
-use rumormill_sim::subject::violations;
-use rumormill_sim::{Report, Settings};
 
 /// The environment variable that adds all steps to the message of a failing test.
 const STEPS: &str = "RUMORMILL_STEPS";
@@ -184,7 +184,7 @@ impl Counterexample {
     pub(crate) fn tell(&self, size: &str) -> String {
         let sentence = format!("{}{size}", self.story.headline);
         let mut lines = self.story.screen(&sentence, &self.reason, SCREEN_LINES - TEST_LINES);
-        if std::env::var_os(STEPS).is_some_and(|value| !value.is_empty() && value != "0") {
+        if std::env::var(STEPS).is_ok_and(|value| !value.is_empty() && value != "0") {
             lines.push(String::new());
             lines.extend_from_slice(&self.explanation);
         }

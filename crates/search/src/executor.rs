@@ -6,12 +6,13 @@
 
 use std::sync::OnceLock;
 
+use rumormill_sim::catch_panic;
+use rumormill_sim::explore::{ThreadId, on_threads, this_thread};
+
 use crate::jobs::{Job, JobOutput, Worker};
 use crate::part::Failed;
 use crate::queue::Queue;
 use crate::{Progress, Search};
-use rumormill_sim::catch_panic;
-use rumormill_sim::explore::{ThreadId, on_threads, this_thread};
 
 /// Runs all rounds of one search.
 pub(super) struct Executor {

@@ -13,13 +13,13 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use rumormill_sim::subject::guarded;
+use rumormill_sim::{Settings, Simulate};
 use serde::{Deserialize, Serialize};
 
 use crate::{Budgets, Gap, Search, Subject, rounds};
 use breadth_first::{End, Explorer};
 use model::Model;
-use rumormill_sim::subject::guarded;
-use rumormill_sim::{Settings, Simulate};
 use space::{Space, Stop};
 
 mod audit;

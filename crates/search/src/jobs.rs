@@ -7,11 +7,6 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rumormill_core::{Instant, Outcome};
-
-use crate::corpus::{Path, Reached};
-use crate::part::Failed;
-use crate::table::Observation;
-use crate::{Progress, Search, Subject};
 use rumormill_sim::determinism::RERUN_EVERY;
 use rumormill_sim::director::{Director, Family, Survey, Turn};
 use rumormill_sim::engine::{CheckedEngine, Control, totals_of};
@@ -19,6 +14,11 @@ use rumormill_sim::evidence::{StuckRuns, Summary, Witnessed};
 use rumormill_sim::subject::liveness::without_faults;
 use rumormill_sim::subject::{Purpose, advance, guarded};
 use rumormill_sim::{Report, Settings};
+
+use crate::corpus::{Path, Reached};
+use crate::part::Failed;
+use crate::table::Observation;
+use crate::{Progress, Search, Subject};
 
 /// The number of seeds per audit of hosts, after the first two audits. Such an audit repeats the start of the hosts
 /// too, and so costs several seeds.

@@ -22,11 +22,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use rumormill_core::Outcome;
-use serde::{Deserialize, Serialize};
-
 use rumormill_sim::evidence::Summary;
 use rumormill_sim::explore::available_threads;
 use rumormill_sim::{Report, Settings, Simulate};
+use serde::{Deserialize, Serialize};
 
 pub use rumormill_core::property::Gap;
 

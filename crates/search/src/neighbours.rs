@@ -14,15 +14,15 @@ use rumormill_core::plan::{Fault, Latency, Plan, Timed};
 use rumormill_core::rng::mix;
 use rumormill_core::time::nanos;
 use rumormill_core::{Outcome, Rng};
-use serde::{Deserialize, Serialize};
-
-use crate::origin::{Assertion, Origin};
 use rumormill_sim::director::{Cue, Director, Follower, Heard, Pending, Tie};
 use rumormill_sim::engine::{CheckedEngine, Control};
 use rumormill_sim::recoveries::is_recovery;
 use rumormill_sim::subject::variation::{fails_like, finish, retimed};
 use rumormill_sim::subject::{Purpose, Subject, guarded};
 use rumormill_sim::{Report, Settings};
+use serde::{Deserialize, Serialize};
+
+use crate::origin::{Assertion, Origin};
 
 /// The number of failing neighbours after which a failure's rate is known well enough.
 const FAILURES_WANTED: u32 = 20;

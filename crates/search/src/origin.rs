@@ -3,11 +3,11 @@
 use rumormill_core::assertions::ASSERTIONS;
 use rumormill_core::facts::Symptom;
 use rumormill_core::plan::Plan;
+use rumormill_sim::Report;
+use rumormill_sim::engine::CheckedEngine;
 use serde::{Deserialize, Serialize};
 
 use crate::{Cause, Subject};
-use rumormill_sim::Report;
-use rumormill_sim::engine::CheckedEngine;
 
 /// The prefix of the name of an `always!` in Rust. The assertion's file and line follow.
 const ALWAYS: &str = "always! at ";

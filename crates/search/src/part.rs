@@ -5,15 +5,15 @@ use std::time::Duration;
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::explanation::Names;
 use rumormill_core::facts::{ExitStatus, Place, Refusal, Symptom};
-use serde::{Deserialize, Serialize};
-
-use crate::Subject;
-use crate::corpus::Covered;
 use rumormill_sim::engine::{CheckedEngine, Control};
 use rumormill_sim::evidence::{Activity, Witnessed};
 use rumormill_sim::shard::activity::names_of;
 use rumormill_sim::subject::reason;
 use rumormill_sim::{Report, Settings};
+use serde::{Deserialize, Serialize};
+
+use crate::Subject;
+use crate::corpus::Covered;
 
 /// The maximum number of seeds that a [`Cause`] lists.
 const SEEDS_MAX: usize = 10;

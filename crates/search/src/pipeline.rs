@@ -8,14 +8,15 @@ pub(crate) mod remote;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use rumormill_sim::Settings;
+use rumormill_sim::subject::code::CodeGuidance;
+
 use crate::deadline::Deadline;
 use crate::exhaustive::{self, Exhaustive, Verdict};
 use crate::jobs::{Job, Worker};
 use crate::part::{Failed, unrepeated};
 use crate::{Finding, Findings, Part, Search, rounds};
 use remote::{Output, Task};
-use rumormill_sim::Settings;
-use rumormill_sim::subject::code::CodeGuidance;
 
 impl Search<'_> {
     /// Runs the search.

@@ -32,14 +32,14 @@ use std::sync::Arc;
 
 use rumormill_core::Rng;
 use rumormill_core::plan::Fault;
+use rumormill_sim::director::{Family, Style, Turn};
+use rumormill_sim::subject::guarded;
 
 use crate::Search;
 use crate::corpus::{Corpus, Moment, Path, Reached};
 use crate::jobs::{Job, JobOutput, branch_events_max};
 use crate::ledger::Ledger;
 use crate::quota::Quota;
-use rumormill_sim::director::{Family, Style, Turn};
-use rumormill_sim::subject::guarded;
 
 /// The number of jobs in a round of a guided search. Rounds start small, so that the search learns early.
 const JOBS_PER_ROUND: RangeInclusive<u64> = 8..=64;

@@ -4,6 +4,8 @@
 use std::ops::RangeInclusive;
 
 use rumormill_core::Duration;
+use rumormill_core::plan::Round;
+use rumormill_sim::evidence::{Summary, Witnessed};
 
 use crate::corpus::{Corpus, Path};
 use crate::executor::Executor;
@@ -12,8 +14,6 @@ use crate::kept::CorpusError;
 use crate::part::{Failed, FailedRun, Part};
 use crate::planner::Planner;
 use crate::{Cause, Progress, Search, Table, kept};
-use rumormill_core::plan::Round;
-use rumormill_sim::evidence::{Summary, Witnessed};
 
 /// Returns a function that is true once the search is cancelled, or `budget` has passed since this call.
 pub(crate) fn deadline(search: &Search<'_>, budget: Option<Duration>) -> impl Fn() -> bool + Sync {

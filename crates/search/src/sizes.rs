@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use rumormill_core::Value;
 use rumormill_core::plan::{DiskFate, Fault, Nemesis};
-
 use rumormill_sim::Settings;
 
 /// The parameters besides `peers` that shrinking may reduce. Reducing others, such as a quorum size, could add a bug.

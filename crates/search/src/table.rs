@@ -8,16 +8,14 @@ use rumormill_core::Duration;
 use rumormill_core::facts::Symptom;
 use rumormill_core::facts::health::Health;
 use rumormill_core::facts::quotation::without_output;
-use rumormill_core::plan::Fault;
-use rumormill_core::plan::Round;
+use rumormill_core::plan::{Fault, Round};
 use rumormill_core::property::Gap;
-use serde::{Deserialize, Serialize};
-
 use rumormill_sim::Settings;
 use rumormill_sim::director::Director;
 use rumormill_sim::engine::{CheckedEngine, Control};
 use rumormill_sim::evidence::Inconclusive;
 use rumormill_sim::shard::activity::{is_disturbance, names_of};
+use serde::{Deserialize, Serialize};
 
 /// What each fault does to each service.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -7,10 +7,10 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use rumormill_core::property::Property;
-
-use crate::{Case, Search, Subject};
 use rumormill_sim::evidence::Inconclusive;
 use rumormill_sim::{Report, Settings, Simulate};
+
+use crate::{Case, Search, Subject};
 
 pub use check::{run, run_and_assess};
 pub use rumormill_sim::evidence::Summary;

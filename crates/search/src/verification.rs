@@ -11,13 +11,13 @@ mod confidence;
 use std::fmt;
 
 use rumormill_core::Outcome;
+use rumormill_sim::{Report, Settings};
 use serde::Serialize;
 
 use crate::neighbours::{Ending, Neighbourhood};
 use crate::{Case, Counterexample, Search, Subject};
 use afresh::Verdict;
 use confidence::{RUNS_MIN, Rate};
-use rumormill_sim::{Report, Settings};
 
 /// The confidence at which a failure counts as fixed, by default.
 pub const CONFIDENCE: f64 = 0.99;

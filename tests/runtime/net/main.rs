@@ -13,6 +13,7 @@ mod usage;
 
 use std::time::Duration;
 
+use rumormill_core::Launch;
 use rumormill_flood_protocol::Flood;
 use rumormill_net::{Assignment, Supervisor, peer_main};
 
@@ -25,8 +26,8 @@ use probe::Probe;
 fn peer_process() {
     let Ok(assignment) = Assignment::read(std::io::stdin().lock()) else { return };
     let ended = match assignment.protocol.as_str() {
-        "probe" => peer_main::<Probe>(assignment),
-        _ => peer_main::<Flood>(assignment),
+        "probe" => peer_main::<Probe>(assignment, Probe::config),
+        _ => peer_main::<Flood>(assignment, Flood::config),
     };
     if let Err(error) = ended {
         eprintln!("{error}");

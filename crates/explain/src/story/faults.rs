@@ -4,13 +4,13 @@ use rumormill_core::facts::ClientCall;
 use rumormill_core::facts::health::FaultsEnded;
 use rumormill_core::plan::Fault;
 use rumormill_core::time::nanos;
+use rumormill_sim::recoveries::{is_input, is_recovery};
+use rumormill_sim::severity::Severity;
 
 use super::{Story, rank};
 use crate::details::Details;
 use crate::journal::{Input, Step};
 use crate::wording;
-use rumormill_sim::recoveries::{is_input, is_recovery};
-use rumormill_sim::severity::Severity;
 
 /// The maximum number of faults that are told.
 const FAULTS_MAX: usize = 6;

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_core::facts::ClientCall;
 use rumormill_core::plan::Fault;
+use rumormill_sim::calls;
+use rumormill_sim::engine::TypedControl;
 
 use super::{Story, rank};
 use crate::exchanges::{self, Delivery, Exchange};
@@ -11,8 +13,6 @@ use crate::facts::Operation;
 use crate::journal::Step;
 use crate::narrate::{seconds, shorten_to};
 use crate::wording;
-use rumormill_sim::calls;
-use rumormill_sim::engine::TypedControl;
 
 /// The maximum number of cited operations that are told. The same limit applies to other writes, and to other reads.
 const OPERATIONS_MAX: usize = 4;

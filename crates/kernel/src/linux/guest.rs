@@ -40,12 +40,7 @@ pub trait Guest {
     fn fault_point(&mut self, name: &str) -> bool;
 
     /// Returns what strikes at a watched site, to which a thread has come.
-    fn visit(&mut self, site: &Site) -> Option<Strike> {
-        self.visit_site(site.name())
-    }
-
-    /// Like [`Guest::visit`], for a guest that knows sites by their names.
-    fn visit_site(&mut self, _site: &str) -> Option<Strike> {
+    fn visit(&mut self, _site: &Site) -> Option<Strike> {
         None
     }
 

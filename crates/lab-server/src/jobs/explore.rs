@@ -5,12 +5,12 @@ use std::sync::atomic::Ordering;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::Outcome;
+use rumormill_experiment::{Experiment, Values};
+use rumormill_run::{Failure, RunRequest, SearchRequest, Size, Step, Table, Workbench, legend};
 use rumormill_search::testing::Summary;
 use serde_json::{Value, json};
 
 use super::Job;
-use rumormill_experiment::{Experiment, Values};
-use rumormill_run::{Failure, RunRequest, SearchRequest, Size, Step, Table, Workbench, legend};
 
 pub(crate) const SEEDS_MAX: u64 = 10_000;
 

@@ -72,24 +72,11 @@ struct Test<'a> {
     is_interrupted: &'a dyn Fn() -> bool,
 }
 
-/// Like [`run_with_report`], but returns only the results.
-///
-/// # Errors
-/// When a node cannot be started.
-pub fn run(
-    options: &Options,
-    logs: &Path,
-    sink: &mut dyn Sink,
-    is_interrupted: &dyn Fn() -> bool,
-) -> Result<Results, String> {
-    run_with_report(options, logs, sink, is_interrupted).map(|report| report.results)
-}
-
 /// Runs a test. The nodes' standard error goes to `logs/NODE.log`.
 ///
 /// # Errors
 /// When a node cannot be started.
-pub fn run_with_report(
+pub fn run(
     options: &Options,
     logs: &Path,
     sink: &mut dyn Sink,

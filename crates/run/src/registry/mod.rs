@@ -517,7 +517,7 @@ impl<P: Simulate> Runnable for Entry<P> {
     }
 
     fn peer(&self, assignment: Assignment) -> Result<(), PeerError> {
-        rumormill_net::peer_main::<P>(assignment)
+        rumormill_net::peer_main::<P>(assignment, P::config)
     }
 }
 

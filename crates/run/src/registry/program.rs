@@ -352,7 +352,7 @@ impl Runnable for External {
     fn peer(&self, mut assignment: Assignment) -> Result<(), PeerError> {
         assignment.parameters.0.remove(PROGRAM_PARAMETER);
         assignment.parameters.0.remove(INTERPRETER_PARAMETER);
-        rumormill_net::peer_main_with::<Remote>(assignment, |parameters| self.config(parameters, false))
+        rumormill_net::peer_main::<Remote>(assignment, |parameters| self.config(parameters, false))
     }
 }
 

@@ -480,7 +480,7 @@ impl Runnable for Entry {
     }
 
     fn peer(&self, assignment: Assignment) -> Result<(), PeerError> {
-        rumormill_net::peer_main_with::<rumormill_programs::lock_step::Remote>(assignment, |_: &Parameters| {
+        rumormill_net::peer_main::<rumormill_programs::lock_step::Remote>(assignment, |_: &Parameters| {
             Err(ParameterError::Range { name: "as".into(), why: "it runs only as sim".into() })
         })
     }

@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::property::{Property, Rule};
 use rumormill_core::{Instant, Rng};
+use rumormill_sim::monitor::checked;
 
 use super::model::{Model, SAMPLES};
 use super::properties::Locals;
 use super::step::{Action, Choice, Local, Status};
-use rumormill_sim::monitor::checked;
 
 /// The probabilities of the draws in this file.
 mod odds {

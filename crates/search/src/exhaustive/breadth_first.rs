@@ -4,6 +4,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Mutex, MutexGuard};
 
+use rumormill_sim::catch_panic;
+
 use super::budgets::UNITS;
 use super::continuation::{Continuations, Unsettled};
 use super::space::{Id, Space, Stop};
@@ -12,7 +14,6 @@ use super::verdict::Extent;
 use super::visited::Visited;
 use crate::budgets::Budgets;
 use crate::{Progress, Search};
-use rumormill_sim::catch_panic;
 
 /// The number of states that a thread takes at once.
 const BLOCK_STATES: usize = 256;

@@ -5,13 +5,13 @@
 
 use rumormill_core::Rng;
 use rumormill_core::property::listed;
+use rumormill_sim::peers::Sparse;
+use rumormill_sim::recording::text_of;
 
 use super::space::{Edge, Id, Item, OWN, Space, Stop, TIMERS, index, owner};
 use super::successors::{PEERS, Step, Successors, lock, sum};
 use super::timing::describe_path;
 use super::verdict::Counterpath;
-use rumormill_sim::peers::Sparse;
-use rumormill_sim::recording::text_of;
 
 /// A state must settle within this many steps.
 const SETTLING_STEPS: usize = 2_000;

@@ -11,17 +11,17 @@ use rumormill_core::property::{Rule, Violation};
 use rumormill_core::time::nanos;
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Instant, Rng};
+use rumormill_sim::draws::log_uniform;
+use rumormill_sim::engine::Control;
+use rumormill_sim::steering::one;
+use rumormill_sim::subject::{Purpose, advance};
+use rumormill_sim::{Report, Settings, StopRule};
 
 use super::faults::{self, Need};
 use super::model::{Model, SAMPLES};
 use super::timing::{after_about, confirm};
 use super::{Counterpath, Extent, Verdict};
 use crate::{Budgets, Counterexample, Search, rounds};
-use rumormill_sim::draws::log_uniform;
-use rumormill_sim::engine::Control;
-use rumormill_sim::steering::one;
-use rumormill_sim::subject::{Purpose, advance};
-use rumormill_sim::{Report, Settings, StopRule};
 
 /// The search ends after this many runs, or this many events in all.
 const RUNS: u64 = 100;

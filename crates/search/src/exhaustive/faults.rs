@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use rumormill_core::plan::{Churn, Conditions, DiskFate, Fault, FaultKind, Intercept, Plan};
 use rumormill_core::property::listed;
+use rumormill_sim::recoveries::{ActiveFault, remove_redundant_recoveries};
 
 use super::Extent;
 use super::model::Model;
-use rumormill_sim::recoveries::{ActiveFault, remove_redundant_recoveries};
 
 /// What a check needs in order to cover a fault.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -7,9 +7,8 @@ use rumormill_core::plan::Fault;
 use rumormill_core::trace::{COMPLETED, Event, EventId, Kind};
 use rumormill_core::view::INVOKED;
 use rumormill_core::{Instant, PeerId};
-use serde::Serialize;
-
 use rumormill_sim::steering::one;
+use serde::Serialize;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(super) enum Phase {

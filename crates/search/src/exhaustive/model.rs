@@ -7,13 +7,13 @@ use rumormill_core::dynamic::{Config, Dynamic, Hosted};
 use rumormill_core::plan::{Fault, FaultKind, Peers};
 use rumormill_core::property::{Property, Rule};
 use rumormill_core::{PeerId, Rng};
+use rumormill_sim::Settings;
+use rumormill_sim::peers::keys::Keys;
+use rumormill_sim::subject::Identify;
 
 use super::space::Stop;
 use crate::Subject;
 use crate::budgets::{BUDGET_MAX, Budgets};
-use rumormill_sim::Settings;
-use rumormill_sim::peers::keys::Keys;
-use rumormill_sim::subject::Identify;
 
 /// An id has four bits for its peer.
 pub(super) const PEERS_MAX: u32 = 16;

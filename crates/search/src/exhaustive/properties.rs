@@ -8,12 +8,12 @@ use rumormill_core::dynamic::Dynamic;
 use rumormill_core::facts::Complaint;
 use rumormill_core::property::{Evidence, Invariant, Peer, Peers, Rule, World};
 use rumormill_core::rng::mix;
+use rumormill_sim::monitor::checked;
 
 use super::history;
 use super::model::Model;
 use super::space::{Id, Item, Space, Stop, VIOLATION, index, owner};
 use super::step::{Local, Status};
-use rumormill_sim::monitor::checked;
 
 /// A property's name, and why it does not hold.
 pub(super) type Violation = (&'static str, Complaint);

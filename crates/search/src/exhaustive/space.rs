@@ -6,6 +6,7 @@ use std::sync::Arc;
 use rumormill_core::Wire;
 use rumormill_core::dynamic::{Dynamic, Message};
 use rumormill_core::property::{Invariant, Rule};
+use rumormill_sim::peers::{FixedState, Sparse};
 
 use super::budgets::{CRASH, DOWN, OPERATION, TIMEOUT};
 use super::draws::Draws;
@@ -15,7 +16,6 @@ use super::probes::Probes;
 use super::properties::Question;
 use super::step::{Action, Choice, Local, Output, Status};
 use super::symmetry::Symmetry;
-use rumormill_sim::peers::{FixedState, Sparse};
 
 /// An item's index, then four bits for the peer that has or receives it. 0 is no item.
 pub(super) type Id = u32;

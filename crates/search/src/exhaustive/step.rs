@@ -9,17 +9,17 @@ use rumormill_core::time::nanos;
 use rumormill_core::trace::{COMPLETED, Kind, REACHED};
 use rumormill_core::view::INVOKED;
 use rumormill_core::{Activation, Context, Init, Instant, PeerId, Protocol, Rng, Seat, Wire, WireError};
-use serde::Serialize;
-
-use super::draws::Draw;
-use super::history::{Entry, Phase, id_of};
-use super::model::Model;
 use rumormill_sim::panics::catch;
 use rumormill_sim::peers::disk::{Disk, Write};
 use rumormill_sim::peers::targets::Targets;
 use rumormill_sim::recording::{Kinds, text_of};
 use rumormill_sim::shard::buffer::{Effect, EffectBuffer, ShardHost};
 use rumormill_sim::subject::Identity;
+use serde::Serialize;
+
+use super::draws::Draw;
+use super::history::{Entry, Phase, id_of};
+use super::model::Model;
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 pub(super) enum Status {

@@ -8,11 +8,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use rumormill_core::coverage::Probe;
 use rumormill_core::property::Rule;
 use rumormill_core::rng::mix;
+use rumormill_sim::peers::Sparse;
 
 use super::budgets::{CRASH, DUPLICATE, OPERATION, TIMEOUT, exceeded};
 use super::properties::{Question, term};
 use super::space::{CRASHES, Edge, FIRST_CALL, Id, OWN, Space, Stop, TIMERS, VIOLATION, index, owner};
-use rumormill_sim::peers::Sparse;
 
 /// The index of the first peer in a global state.
 pub(super) const PEERS: usize = 3;

@@ -5,8 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use super::space::{Edge, Id, Outcome, VIOLATION, index, owner};
 use rumormill_sim::peers::Sparse;
+
+use super::space::{Edge, Id, Outcome, VIOLATION, index, owner};
 
 /// The most renumberings: those of five peers.
 const ORDER_MAX: usize = 120;

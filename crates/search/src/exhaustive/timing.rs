@@ -9,6 +9,12 @@ use std::time::Duration;
 use rumormill_core::plan::{Disk, DiskFate, DiskFault, Fault, Intercept, Latency, Plan, Timed};
 use rumormill_core::time::nanos;
 use rumormill_core::{Instant, Wire};
+use rumormill_sim::engine::Control;
+use rumormill_sim::limits::WRITE_BEHIND_LAG;
+use rumormill_sim::recoveries::{is_recovery, remove_redundant_recoveries};
+use rumormill_sim::steering::{InFlight, one};
+use rumormill_sim::subject::{Purpose, advance_within, reason};
+use rumormill_sim::{LATENCY_MIN, Report, Settings, StopRule};
 
 use super::breadth_first::Path;
 use super::space::{Id, Item, Outcome, Space, Stop, TIMERS, Variant, index, owner};
@@ -17,12 +23,6 @@ use super::successors;
 use super::verdict::Counterpath;
 use crate::part::FailedRun;
 use crate::{Counterexample, Search, rounds};
-use rumormill_sim::engine::Control;
-use rumormill_sim::limits::WRITE_BEHIND_LAG;
-use rumormill_sim::recoveries::{is_recovery, remove_redundant_recoveries};
-use rumormill_sim::steering::{InFlight, one};
-use rumormill_sim::subject::{Purpose, advance_within, reason};
-use rumormill_sim::{LATENCY_MIN, Report, Settings, StopRule};
 
 /// The latencies to try, for both the network and the disk.
 const LATENCIES: [u64; 2] = [1_000_000, LATENCY_MIN.as_nanos() as u64];

@@ -6,11 +6,11 @@ use std::fmt;
 use rumormill_core::plan::Situation;
 use rumormill_core::time::nanos;
 use rumormill_core::{Duration, Effects, Host, Measure, Observation, PeerId, Protocol, Signature, Wire};
+use rumormill_sim::recording::{text_of, text_within};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::wire::{Description, Effect, Octets, Query};
-use rumormill_sim::recording::{text_of, text_within};
 
 /// The maximum number of characters in the description of a message or timer.
 const TEXT_MAX: usize = 4_000;

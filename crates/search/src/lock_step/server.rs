@@ -10,6 +10,9 @@ use rumormill_core::dynamic::Hosted;
 use rumormill_core::property::{Invariant, Monitor, Peer, Peers, Property, Rule, World};
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Activation, Context, Init, Instant, Launch, Link, ParameterError, Parameters, PeerId, Rng, Seat};
+use rumormill_sim::subject::Subject;
+use rumormill_sim::tree::{Tree, tree};
+use rumormill_sim::{Simulate, catch_panic};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
@@ -17,9 +20,6 @@ use serde_json::value::RawValue;
 use super::effects::{Collector, QueryHost, Timers};
 use super::wire::{Check, Command, Greeting, Handle, Hello, Octets, PropertyInfo, Reply, Scope, VERSION};
 use crate::pipeline::remote::{self, SEARCH_VERSION};
-use rumormill_sim::subject::Subject;
-use rumormill_sim::tree::{Tree, tree};
-use rumormill_sim::{Simulate, catch_panic};
 
 /// Serves a protocol to the `rumormill` that started this program, until it disconnects. Call this from `main`,
 /// and name the program in an experiment: `protocol = lock_step(["cargo", "run", "--release"])`.

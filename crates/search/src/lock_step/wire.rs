@@ -5,10 +5,9 @@ use std::borrow::Cow;
 
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Parameters, Rng, facts};
+use rumormill_sim::tree::Tree;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-
-use rumormill_sim::tree::Tree;
 
 /// The version of the protocol.
 pub const VERSION: u32 = 1;

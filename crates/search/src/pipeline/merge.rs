@@ -2,13 +2,12 @@
 
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::coverage::Probe;
+use rumormill_sim::evidence::{self, Inconclusive, Summary, Witnessed};
 
 use crate::corpus::Corpus;
 use crate::deadline::Deadline;
 use crate::part::{Failed, FailedRun, Part};
-use crate::shrinker;
-use crate::{Cause, Counterexample, Finding, Findings, Growth, Search, Subject, Table};
-use rumormill_sim::evidence::{self, Inconclusive, Summary, Witnessed};
+use crate::{Cause, Counterexample, Finding, Findings, Growth, Search, Subject, Table, shrinker};
 
 /// Merges parts that are in seed order. Parts after the first failure count only if the search tries all seeds.
 pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, deadline: &Deadline<'_>) -> Findings {

@@ -8,12 +8,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use rumormill_core::Outcome;
+use rumormill_sim::subject::Exchange;
+use rumormill_sim::{Report, Settings};
 use serde::{Deserialize, Serialize};
 
 use crate::exhaustive::{self, Verdict};
 use crate::{Budgets, Counterexample, Finding, Findings, Gap, Part, Progress, Search, Subject};
-use rumormill_sim::subject::Exchange;
-use rumormill_sim::{Report, Settings};
 
 /// The version that both sides must have, because the lines contain this crate's internal types.
 pub const SEARCH_VERSION: &str = env!("CARGO_PKG_VERSION");

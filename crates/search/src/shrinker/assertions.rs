@@ -2,11 +2,11 @@
 //! its cause.
 
 use rumormill_core::plan::Fault;
+use rumormill_sim::Settings;
+use rumormill_sim::recoveries::is_input;
 
 use super::Shrinker;
 use super::retries::ShortRetries;
-use rumormill_sim::Settings;
-use rumormill_sim::recoveries::is_input;
 
 /// The retries in which the faults and commands get only a part of their time, the shortest first.
 const RETRIES: [ShortRetries; 2] = [ShortRetries { divisor: 8, runs: 8 }, ShortRetries { divisor: 3, runs: 4 }];

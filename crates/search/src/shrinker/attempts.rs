@@ -10,17 +10,17 @@ use std::time::Duration;
 
 use rumormill_core::Instant;
 use rumormill_core::plan::Plan;
-
-use super::confirming::with_names;
-use super::entries::{count_faults_and_calls, count_inputs, ready_at};
-use super::{MILLISECOND, Shrinker, nearby};
-use crate::Progress;
 use rumormill_sim::engine::{CheckedEngine, Control};
 use rumormill_sim::recoveries::remove_redundant_recoveries;
 use rumormill_sim::subject::liveness::without_faults;
 use rumormill_sim::subject::variation::fails_like;
 use rumormill_sim::subject::{advance, guarded, reason};
 use rumormill_sim::{Report, Settings};
+
+use super::confirming::with_names;
+use super::entries::{count_faults_and_calls, count_inputs, ready_at};
+use super::{MILLISECOND, Shrinker, nearby};
+use crate::Progress;
 
 /// The budget pays for at least this many runs of hosts, however long they are. The first cuts alone need about twenty.
 const HOST_TRIES_MIN: u64 = 50;

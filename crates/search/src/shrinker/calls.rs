@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use rumormill_core::Outcome;
 use rumormill_core::plan::{Clients, Fault, FinalReads, Peers, Plan};
+use rumormill_sim::Settings;
+use rumormill_sim::subject::liveness::without_faults;
 
 use super::Shrinker;
 use super::retries::ShortRetries;
-use rumormill_sim::Settings;
-use rumormill_sim::subject::liveness::without_faults;
 
 /// The retries in which the clients call for only a part of their time, the shortest first.
 const RETRIES: [ShortRetries; 3] = [

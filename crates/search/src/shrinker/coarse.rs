@@ -7,11 +7,11 @@
 use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Plan, Timed};
+use rumormill_sim::severity::Severity;
+use rumormill_sim::subject::liveness::without_faults;
 
 use super::Shrinker;
 use super::entries::{has_command, is_removable};
-use rumormill_sim::severity::Severity;
-use rumormill_sim::subject::liveness::without_faults;
 
 /// Delta debugging alone is enough for a plan with at most this many faults and calls.
 const SHORT_PLAN: usize = 24;

@@ -4,11 +4,6 @@
 use std::time::Duration;
 
 use rumormill_core::{Instant, Outcome};
-
-use super::Shrinker;
-use crate::deadline::Deadline;
-use crate::part::FailedRun;
-use crate::{Counterexample, Finding, Progress, Search, rounds};
 use rumormill_sim::director::Style;
 use rumormill_sim::engine::{CheckedEngine, Control};
 use rumormill_sim::recoveries::remove_redundant_recoveries;
@@ -16,6 +11,11 @@ use rumormill_sim::shard::activity::names_of;
 use rumormill_sim::subject::liveness::is_liveness_failure;
 use rumormill_sim::subject::{Purpose, advance, guarded, reason, with_grace};
 use rumormill_sim::{Report, Settings};
+
+use super::Shrinker;
+use crate::deadline::Deadline;
+use crate::part::FailedRun;
+use crate::{Counterexample, Finding, Progress, Search, rounds};
 
 /// Checks that a failure replays from its concrete plan, then shrinks and explains it.
 ///

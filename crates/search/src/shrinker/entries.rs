@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use rumormill_core::facts::HostCommand;
 use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Peers, Plan, Timed};
+use rumormill_sim::recoveries::{is_input, is_recovery};
 
 use super::{MILLISECOND, NAMED_MAX};
 use crate::Tally;
-use rumormill_sim::recoveries::{is_input, is_recovery};
 
 /// Whether an entry is a fault or a call. A recovery is removed only together with its fault.
 pub(super) fn is_removable(timed: &Timed) -> bool {

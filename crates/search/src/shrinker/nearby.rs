@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use rumormill_core::Instant;
 use rumormill_core::plan::Plan;
-
-use super::Shrinker;
-use crate::neighbours::{Distance, Neighbours};
 use rumormill_sim::director::{Director, Heard};
 use rumormill_sim::engine::Control;
 use rumormill_sim::{Digest, Settings};
+
+use super::Shrinker;
+use crate::neighbours::{Distance, Neighbours};
 
 /// The events that the director has observed in one run. In a neighbour, an entry follows the same event as in that
 /// run.

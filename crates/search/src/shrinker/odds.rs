@@ -10,12 +10,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_core::facts::ClientCall;
 use rumormill_core::plan::Fault;
-
-use super::Shrinker;
-use super::entries::is_removable;
 use rumormill_sim::recoveries::remove_redundant_recoveries;
 use rumormill_sim::severity::Severity;
 use rumormill_sim::{Settings, calls};
+
+use super::Shrinker;
+use super::entries::is_removable;
 
 /// The first guess of the reproduction rate.
 const RATE_GUESS: f64 = 0.25;

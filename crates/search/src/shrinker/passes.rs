@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use rumormill_core::plan::{Latency, Peers, Plan};
+use rumormill_sim::Settings;
+use rumormill_sim::recoveries::{is_input, is_recovery};
 
 use super::entries::{has_command, is_command, nemeses, ready_at, weaker_variants};
 use super::{MILLISECOND, NAMED_MAX, Shrinker};
 use crate::lighter_plans;
-use rumormill_sim::Settings;
-use rumormill_sim::recoveries::{is_input, is_recovery};
 
 impl Shrinker<'_> {
     /// Delta debugging (Zeller and Hildebrandt, TSE 2002): removes ever smaller chunks of faults and calls, along with

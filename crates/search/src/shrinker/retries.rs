@@ -1,12 +1,12 @@
 //! Searches for the failure again, with new random faults. That can reach a smaller run than any removal of entries.
 
 use rumormill_core::Instant;
-
-use super::{SHRINK_TRIES_MAX, Shrinker};
-use crate::jobs::take_turn;
 use rumormill_sim::Settings;
 use rumormill_sim::director::{Style, Turn};
 use rumormill_sim::engine::{CheckedEngine, Control};
+
+use super::{SHRINK_TRIES_MAX, Shrinker};
+use crate::jobs::take_turn;
 
 /// If the violation occurs within this many events, the shrinker does not look for an earlier one.
 const SHORT_RUN_EVENTS: u64 = 100;

@@ -6,10 +6,10 @@
 use std::sync::OnceLock;
 
 use rumormill_check::workload::RECOVERS;
+use rumormill_sim::{Report, Settings};
 
 use crate::part::Failed;
 use crate::{Case, Findings, Gap, Part, Progress, Search, Subject, rounds};
-use rumormill_sim::{Report, Settings};
 
 /// The new search tries this many times the seeds that it took to find the failure, within the usual work.
 const SEEDS_FACTOR: u64 = 4;

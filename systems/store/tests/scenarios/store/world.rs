@@ -9,9 +9,9 @@ use rumormill_core::{Launch, Parameters, Rng, Topology, Value};
 use rumormill_search::{Search, Subject};
 use rumormill_sim::{Checks, Settings, Simulation};
 use rumormill_store_protocol::{Entry, Store, Workload};
+use rumormill_test_kit::world::one;
 
 use super::cells::Cells;
-use rumormill_test_kit::world::one;
 
 /// A simulated scenario.
 #[derive(Clone)]
