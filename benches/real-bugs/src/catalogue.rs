@@ -3,12 +3,14 @@
 
 use rumormill_core::plan::{FaultKind, Nemesis, Plan};
 use rumormill_core::{Duration, Launch, Parameters, Value};
-use rumormill_search::{Subject};
+use rumormill_search::Subject;
 use rumormill_sim::{Settings, Simulate};
 
-use crate::raft::{Raft};
+use crate::raft::Raft;
 use crate::replica::{self, nemesis};
-use crate::versions::{foca_0_11, foca_0_12, foca_2, noraft_0_4, noraft_0_5, noraft_0_7, omnipaxos_0_2_3, omnipaxos_0_2_4};
+use crate::versions::{
+    foca_0_11, foca_0_12, foca_2, noraft_0_4, noraft_0_5, noraft_0_7, omnipaxos_0_2_3, omnipaxos_0_2_4,
+};
 
 pub struct Bug {
     pub number: u32,

@@ -7,12 +7,12 @@ mod replica;
 mod tests;
 mod versions;
 
-use std::process::{ExitCode};
-use std::sync::{OnceLock};
+use std::process::ExitCode;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rumormill_search::{Finding, Progress, Search};
-use rumormill_sim::{Settings};
+use rumormill_sim::Settings;
 use rustix::time::{ClockId, clock_gettime};
 
 use catalogue::{BUGS, Bug, LATEST, Version};

@@ -4,9 +4,9 @@ use rumormill_core::plan::{Fault, Intercept, Latency, Messages, Peers, Plan};
 use rumormill_core::{Duration, Launch};
 use rumormill_search::testing::{Failure, Summary};
 use rumormill_search::{Search, Subject};
-use rumormill_sim::{Settings};
+use rumormill_sim::Settings;
 
-use crate::raft::{Raft};
+use crate::raft::Raft;
 
 /// Runs the schedule, with or without the duplicate of the first read's request.
 fn run(has_duplicate: bool) -> Result<Summary, Failure> {

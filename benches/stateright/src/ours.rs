@@ -1,11 +1,11 @@
 //! The models as Rumormill protocols. Their clients are peers that behave like stateright's.
 
-use rumormill_check::jepsen::{Checker};
-use rumormill_core::property::{Property};
-use rumormill_core::view::{INVOKED};
+use rumormill_check::jepsen::Checker;
+use rumormill_core::property::Property;
+use rumormill_core::view::INVOKED;
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
 use rumormill_search::{Budgets, Exhaustive};
-use rumormill_sim::{Settings};
+use rumormill_sim::Settings;
 use serde::{Deserialize, Serialize};
 
 use crate::servers::{EMPTY, Message, SERVERS, Server};
