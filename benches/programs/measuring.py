@@ -69,10 +69,10 @@ def measure(
 
 
 @contextlib.contextmanager
-def scratch(parent: Path | None = None) -> Iterator[Path]:
+def scratch() -> Iterator[Path]:
     """Works in a temporary folder, since commands leave runs and failures where they start."""
     previous = Path.cwd()
-    with tempfile.TemporaryDirectory(dir=parent) as folder:
+    with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
         try:
             yield Path(folder)
