@@ -23,8 +23,8 @@ impl Budget {
         self.whole.map(|whole| whole.saturating_sub(self.began.elapsed()))
     }
 
-    /// Returns how long a report may still spend on runs, or `None` if there is no limit. An interrupt counts as a
-    /// budget that ends at once.
+    /// Returns how long a report may still spend on recording the runs of its failures, or `None` if there is no limit.
+    /// An interrupt counts as a budget of zero from that moment, which still has its [`overtime`].
     pub(crate) fn left_for_report(self, interrupt: &Interrupt) -> Option<Duration> {
         let by_budget = self.whole.map(|whole| left_with_overtime(whole, self.began));
         let by_interrupt = interrupt.asked_at().map(|asked_at| left_with_overtime(Duration::ZERO, *asked_at));

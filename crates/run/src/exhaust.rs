@@ -27,7 +27,8 @@ impl Workbench {
     /// values. `configure` sets the check's other options.
     ///
     /// # Errors
-    /// When the request is invalid, its protocol cannot be checked exhaustively, or the file cannot be written.
+    /// When the request is invalid, or its protocol cannot be checked exhaustively. A counterexample that cannot be
+    /// saved is no error: see [`Exhausted::unsaved`].
     pub fn exhaust(
         &self,
         request: &SearchRequest,
@@ -37,8 +38,8 @@ impl Workbench {
     ) -> Result<Exhausted, Problems> {
         let run_request = RunRequest { mode: Mode::Sim, threads: 1, ..request.run_request.clone() };
         let resolved = Resolved::of(self.gallery.find(&run_request.experiment)?, run_request.clone(), &self.registry)?;
-        let request = SearchRequest { run_request, is_guided: false, ..request.clone() };
-        let prepared = Prepared::new(self, &request, Variants::new(vec![resolved]))?;
+        let unguided = SearchRequest { run_request, is_guided: false, ..request.clone() };
+        let prepared = Prepared::new(self, &unguided, Variants::new(vec![resolved]))?;
         let check = Exhaustive::of(prepared.search()?.watch(progress, cancel));
         let verdict = configure(check).run().map_err(Problem::new)?;
         let mut exhausted = Exhausted { verdict, saved: None, unsaved: None };

@@ -28,7 +28,7 @@ pub struct Rechecked {
     pub violations: Vec<Violation>,
     /// The checked properties that had nothing to check, or got no verdict.
     pub vacuous: Vec<&'static str>,
-    /// Why a property got no verdict, if one did not.
+    /// The first property that got no verdict and the reason, as a sentence. `None` if there is no such property.
     pub undecided: Option<String>,
 }
 
@@ -42,21 +42,22 @@ impl Workbench {
         let file = run.file();
         let protocol = self.protocol_of_run(file)?;
         let known = protocol.properties();
-        let wanted =
+        let requested =
             if names.is_empty() { vec![rumormill_experiment::ALL_PROPERTIES.to_string()] } else { names.to_vec() };
-        let chosen = checks::resolve(&wanted, &known)?;
+        let chosen = checks::resolve(&requested, &known)?;
         let mut checker = protocol.trace_checker(&chosen);
-        let names_checked: Vec<&str> = checker.names().collect();
+        // The checker takes only those chosen properties that a trace can decide.
+        let checkable: Vec<&str> = checker.names().collect();
         let mut checked = Vec::new();
         let mut not_checked = Vec::new();
-        for line in known {
-            if !chosen.iter().any(|name| name == line.name) {
+        for property in known {
+            if !chosen.iter().any(|name| name == property.name) {
                 continue;
             }
-            if names_checked.contains(&line.name) {
-                checked.push(line);
+            if checkable.contains(&property.name) {
+                checked.push(property);
             } else {
-                not_checked.push(line);
+                not_checked.push(property);
             }
         }
         if checked.is_empty() {
@@ -71,8 +72,9 @@ impl Workbench {
             checker.read(&event);
         }
         let has_ended = matches!(file.outcome, Some(Outcome::Completed | Outcome::TimeLimit | Outcome::Violated));
-        // Skip the end-of-run checks if a violation aborted the run.
-        if has_ended && file.violations.iter().all(|violation| violation.event.is_none()) {
+        // A violation that has an event aborted the run there. One without was found by the end-of-run checks.
+        let was_aborted = file.violations.iter().any(|violation| violation.event.is_some());
+        if has_ended && !was_aborted {
             checker.end();
         }
         let violations = checker.violations().iter().map(recorded).collect();

@@ -21,27 +21,15 @@ impl Findings {
     pub fn csv(&self) -> String {
         let mut csv = String::from("table,row,column,value\r\n");
         for table in &self.tables {
-            for (row, cells) in (1..).zip(&table.rows) {
+            for (row_number, cells) in (1..).zip(&table.rows) {
                 for (column, cell) in table.columns.iter().zip(cells) {
-                    let [title, name, value] = [&table.title, &column.name, &cell.plain()]
+                    let [title, heading, value] = [&table.title, &column.name, &cell.plain()]
                         .map(|text| rumormill_core::escape::csv(text).to_string());
-                    csv += &format!("{title},{row},{name},{value}\r\n");
+                    csv += &format!("{title},{row_number},{heading},{value}\r\n");
                 }
             }
         }
         csv
-    }
-}
-
-impl Cell {
-    /// Formats the cell's value at full precision.
-    pub fn plain(&self) -> String {
-        match self {
-            Self::Text(text) => text.clone(),
-            Self::Count(count) => count.to_string(),
-            Self::Number(number) => number.to_string(),
-            Self::Nothing => String::new(),
-        }
     }
 }
 
@@ -93,6 +81,18 @@ pub enum Cell {
     Number(f64),
     /// No value: the column does not apply to this row.
     Nothing,
+}
+
+impl Cell {
+    /// Formats the cell's value at full precision.
+    pub fn plain(&self) -> String {
+        match self {
+            Self::Text(text) => text.clone(),
+            Self::Count(count) => count.to_string(),
+            Self::Number(number) => number.to_string(),
+            Self::Nothing => String::new(),
+        }
+    }
 }
 
 /// A claim that a table tests.
@@ -169,12 +169,15 @@ mod tests {
         table.row([Cell::from("a query"), Cell::from(2.5)]);
         table.row([Cell::from(3), Cell::Nothing]);
         let findings = Findings { tables: vec![table], notes: Vec::new() };
-        let mut lines = findings.csv();
         let title = "\"Costs, \"\"all\"\"\"";
-        for line in ["table,row,column,value", &format!("{title},1,of,a query"), &format!("{title},1,ours,2.5")] {
-            lines = lines.strip_prefix(&format!("{line}\r\n")).unwrap().to_string();
-        }
-        assert_eq!(lines, format!("{title},2,of,3\r\n{title},2,ours,\r\n"));
+        let expected = [
+            "table,row,column,value\r\n".to_string(),
+            format!("{title},1,of,a query\r\n"),
+            format!("{title},1,ours,2.5\r\n"),
+            format!("{title},2,of,3\r\n"),
+            format!("{title},2,ours,\r\n"),
+        ];
+        assert_eq!(findings.csv(), expected.concat());
     }
 
     #[test]

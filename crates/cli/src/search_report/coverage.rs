@@ -1,4 +1,7 @@
 //! Describes the code coverage of a search, for the terminal and for the page.
+//!
+//! A file here is an executable or a library. Edges are those of the control flow, and are counted only in programs
+//! that are instrumented for Antithesis.
 
 use rumormill_run::{FileReached, Found};
 use rumormill_trace::{CoverageCurve, UnreachedFunctions};
@@ -8,7 +11,8 @@ use crate::output;
 /// The maximum number of files that are named on the terminal.
 const FILES_MAX: usize = 3;
 
-/// The note for a search that had to turn coverage off.
+/// The note for a search that had to turn coverage off. Coverage is recorded with breakpoints, which can change a
+/// run, as they do for a program that hashes its own code.
 pub(super) const GIVEN_UP: &str =
     "runs have differed, so the search was repeated without its breakpoints for code coverage";
 
@@ -29,9 +33,9 @@ pub(super) fn line(found: &Found) -> String {
     }
     let mut line = parts.join(", ");
     if !line.is_empty()
-        && let Some((run, _)) = found.growth.code.0.last()
+        && let Some((last_run_with_new_code, _)) = found.growth.code.0.last()
     {
-        line += &format!("; the last new code in run {}", output::count(*run));
+        line += &format!("; the last new code in run {}", output::count(*last_run_with_new_code));
     }
     line
 }
@@ -50,6 +54,7 @@ pub(super) fn unreached(found: &Found) -> Vec<UnreachedFunctions> {
     found.code.files.iter().map(unreached_in).collect()
 }
 
+/// Lists a file's unreached functions by name. Those that have no name are only counted, in the title.
 fn unreached_in(file: &FileReached) -> UnreachedFunctions {
     let mut title = format!("{}: {} reached", file.path, share_of(file));
     let unnamed = file.functions - file.reached - file.never_reached.len() as u64;

@@ -26,9 +26,10 @@ pub(super) fn hidden_failure(row: &Row) -> Option<&str> {
 
 /// Returns the heading, the rows with the reasons why they fail, and the legend.
 fn lines(table: &Table, width: usize) -> Vec<String> {
-    let mut layout = layout(table, width).into_iter();
-    let mut lines = Vec::from_iter(layout.next());
-    for (text, row) in layout.zip(&table.rows) {
+    let mut texts = layout(table, width).into_iter();
+    let heading = texts.next();
+    let mut lines = Vec::from_iter(heading);
+    for (text, row) in texts.zip(&table.rows) {
         lines.push(text);
         if let Some(why) = hidden_failure(row) {
             let line = format!("{GAP}fails: {why}");
@@ -42,7 +43,8 @@ fn lines(table: &Table, width: usize) -> Vec<String> {
     lines
 }
 
-/// Returns the heading and each row in the most explicit layout that fits: a grid, a terser grid, or a list.
+/// Returns the heading and each row in the most explicit layout that fits: a grid, a terser grid, or a list. Each row
+/// is one string, which in a list may contain line breaks.
 fn layout(table: &Table, width: usize) -> Vec<String> {
     for format_cell in [Cell::to_string, terse] {
         let grid = grid(table, format_cell);
@@ -79,6 +81,7 @@ fn grid(table: &Table, format_cell: fn(&Cell) -> String) -> Vec<String> {
         rows.push(cells);
     }
 
+    // Pad the cells into lines, one column at a time. Column 0 has the faults, and the services follow.
     let mut lines = vec![String::new(); rows.len()];
     for column in 0..=table.services.len() {
         let width = widest(rows.iter().filter_map(|row| row.get(column)));
@@ -149,6 +152,7 @@ mod tests {
 
     use super::*;
 
+    /// Renders a table of two failing rows and this many services, without colors.
     fn shown(services: usize) -> String {
         let recovering = vec![json!({ "effect": "recovers", "seconds": 12.2 }); services];
         let mut broken = vec![json!({ "effect": "unaffected" }); services];
@@ -167,11 +171,13 @@ mod tests {
 
     #[test]
     fn any_number_of_services_fits_and_loses_no_cell() {
+        // The cases get the grid, the terser grid and the list.
         for (services, cell) in [(2, "  recovers after 12 s"), (5, "  recovers 12 s"), (20, " recovers after 12 s")] {
             let text = shown(services);
             assert!(text.lines().all(|line| line.chars().count() <= WIDTH), "{text}");
             assert_eq!(text.matches(cell).count(), services, "{text}");
             assert!(text.contains("\n  fails: 7 is lost") && !text.contains("said by"), "{text}");
+            // The legend explains only the faults that the table has.
             assert!(text.contains("unplug: killed") && !text.contains("late:"), "{text}");
         }
         assert!(shown(20).contains("  service-1 never recovers\n"));

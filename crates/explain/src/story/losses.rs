@@ -1,4 +1,6 @@
 //! Tells the changes of files and the messages that were lost.
+//!
+//! A cited operation is one that the violation refers to, such as a client's call. `facts.operations` holds only those.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,14 +33,16 @@ impl<'a> Story<'a> {
         let mut losses = self.losses_by_relevance();
         let count = losses.len();
 
-        // If the write of a cited operation is lost, the losses of earlier power cuts would only distract.
+        // If a write of a cited operation is lost, drop what boots before the first such write have found lost. Those
+        // earlier power cuts would only distract.
         let of_operations = losses.iter().filter(|loss| self.operation_of(loss).is_some());
         if let Some(first_write) = of_operations.filter_map(|loss| loss.written).min() {
             losses.retain(|loss| loss.booted >= first_write);
         }
         if losses.len() > FILES_MAX {
-            let mut files = BTreeSet::new();
-            losses.retain(|loss| files.insert((loss.peer, loss.last_path())));
+            // Keep only the most relevant loss of each file.
+            let mut seen_files = BTreeSet::new();
+            losses.retain(|loss| seen_files.insert((loss.peer, loss.last_path())));
             losses.truncate(FILES_MAX);
         }
         self.omit(count - losses.len(), "lost file change");
@@ -73,11 +77,13 @@ impl<'a> Story<'a> {
         let power_cut = self.power_cut_of(loss);
         let time = match loss.written {
             Some(written) if written < loss.booted => written,
-            // A store to a mapped file is found only afterwards, so it is told just before the power cut.
+            // A change with no known time before the boot is told just before the power cut. A store to a mapped file,
+            // for example, is found only afterwards.
             _ => power_cut.map_or(loss.booted, |crash| crash.time.saturating_sub(1)),
         };
         self.add(time, loss.peer, rank, self.describe_loss(loss));
         if let Some(crash) = power_cut {
+            // A higher rank matters less, so the power cut is at most `IMPORTANT`, even if its loss is `ESSENTIAL`.
             self.add_step(crash, rank.max(rank::IMPORTANT));
         }
     }
@@ -87,13 +93,14 @@ impl<'a> Story<'a> {
         let written = loss.written?;
         let in_progress = self.run.facts.operations.values().filter(|operation| operation.span().contains(&written));
         let acknowledged = in_progress.filter(|operation| operation.has_succeeded());
-        // A call that has long been waiting is unlikely to have made the change.
+        // Take the one that began last: a call that has long been waiting is unlikely to have made the change.
         acknowledged.max_by_key(|operation| operation.invoked).map(|operation| operation.id)
     }
 
     /// Whether a fault of the disk, and not a power cut, may have removed the change.
     fn may_be_from_disk_fault(&self, loss: &Loss) -> bool {
-        self.run.engine.shards[0].timeline.iter().any(|entry| {
+        let scheduled_faults = &self.run.engine.shards[0].timeline;
+        scheduled_faults.iter().any(|entry| {
             matches!(entry.fault, Fault::Disk { .. } | Fault::Restart { disk: DiskFate::Lost, .. })
                 && (loss.written.unwrap_or(0)..=loss.booted).contains(&entry.at)
                 && entry.names(loss.peer)
@@ -126,7 +133,8 @@ impl<'a> Story<'a> {
         format!("{change}, but has not synced {object} when the power cut {harm}")
     }
 
-    /// Counts the messages that were lost on each link between the first cited call and the failure.
+    /// Tells in one event how many messages a few links have lost between the first cited call and the failure. Links
+    /// of involved hosts come first, and then those that have lost the most.
     pub(super) fn add_lost_messages(&mut self) {
         let Some(start) = self.run.facts.operations.values().map(|operation| operation.invoked).min() else { return };
         let mut links: Vec<_> = self.lost_messages_since(start).into_iter().collect();
@@ -141,6 +149,7 @@ impl<'a> Story<'a> {
         for (LossyLink { from, to, reason }, times) in links.into_iter().take(LINKS_MAX) {
             counts.push(format!("{} from {} to {} ({reason})", times.len(), self.name(from), self.name(to)));
         }
+        // Peer 0 stands for the network.
         self.add(first_loss, 0, rank::DETAIL, format!("messages lost from here on: {}", counts.join(", ")));
     }
 

@@ -23,9 +23,11 @@ const EXCLUDED_FOLDERS: [&str; 5] = ["__pycache__", "failures", "jobs", "runs", 
 /// Where a bundle has the sources of mounts. They are apart from the other files, because hosts must see exact copies.
 const MOUNTS: &str = ".mounts";
 
-/// The mode and contents of each file, keyed by its absolute path on the submitting machine.
+/// The files of a job. Each is keyed by its absolute path on the submitting machine, except that the entries of mounts
+/// have that path below [`MOUNTS`].
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Bundle {
+    /// The mode and contents of each file.
     files: BTreeMap<PathBuf, (u32, Vec<u8>)>,
     /// The program's folder, which must exist even if it is empty.
     folder: Option<PathBuf>,
@@ -43,8 +45,9 @@ struct Size {
 }
 
 impl Size {
-    fn add(&mut self, path: &Path, about: &fs::Metadata, advice: &str) -> io::Result<()> {
-        self.bytes += if about.is_file() { about.len() } else { 0 };
+    /// Counts a file, folder or link. Fails with `advice` once the bundle exceeds a limit.
+    fn add(&mut self, path: &Path, metadata: &fs::Metadata, advice: &str) -> io::Result<()> {
+        self.bytes += if metadata.is_file() { metadata.len() } else { 0 };
         self.files += 1;
         if self.bytes <= BYTES_MAX && self.files <= FILES_MAX {
             return Ok(());
@@ -59,7 +62,8 @@ fn unreadable(path: &Path) -> impl Fn(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("cannot read {}: {error}", path.display()))
 }
 
-/// The file that other hosts load. A Compose file travels as Starlark, with the submitter's variables filled in.
+/// Returns the path of the experiment's file that other hosts load. With images, that is a `.star` file, because a
+/// Compose file travels as Starlark, with the submitter's variables filled in.
 pub(super) fn source_file(file: &Path, images: &Images) -> PathBuf {
     if images.is_empty() { file.into() } else { file.with_extension("star") }
 }
@@ -91,23 +95,23 @@ fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
 
 /// Returns the files that an experiment references under any of these parameter sets: data files, files on its
 /// program's command line, and the sources of a `cargo run` program.
-fn named(experiment: &Experiment, values: &[Values]) -> Vec<PathBuf> {
+fn referenced_files(experiment: &Experiment, values: &[Values]) -> Vec<PathBuf> {
     let Some(folder) = file_of(experiment).and_then(|file| Some(file.parent()?.to_path_buf())) else {
         return Vec::new();
     };
     let data = values.iter().flat_map(|values| experiment.notes(values).files).map(|name| folder.join(name));
-    let mut named: Vec<PathBuf> = data.collect();
-    named.dedup();
+    let mut files: Vec<PathBuf> = data.collect();
+    files.dedup();
     if let Some(program) = experiment.program() {
-        // A Python protocol is `file.py` or `file.py:Class`.
+        // Any word of the command may name a file. It is cut at a colon, as a Python protocol may be `file.py:Class`.
         let words = program.command.iter().flat_map(|word| word.split(':').next()).map(Path::new);
-        named.extend(words.filter(|word| word.is_relative()).map(|word| program.folder.join(word)));
+        files.extend(words.filter(|word| word.is_relative()).map(|word| program.folder.join(word)));
     }
     if let Some(cargo) = crate_of(experiment) {
-        sources(&cargo.folder.join("src"), &mut named);
+        sources(&cargo.folder.join("src"), &mut files);
     }
-    named.retain(|path| path.is_file());
-    named
+    files.retain(|path| path.is_file());
+    files
 }
 
 /// Hashes an experiment's source, its images and the contents of the files that it references. Paths are not hashed.
@@ -118,10 +122,11 @@ pub(super) fn fingerprint(experiment: &Experiment, values: &[Values]) -> io::Res
     for digest in images.values() {
         hash.update(digest.as_bytes());
     }
-    // The job's own output may be in a mounted folder, so `Code` compares those file by file.
+    // Of the mounts, only single files are hashed. A mounted folder may hold the job's own output, so `code::Code`
+    // compares its contents file by file instead.
     let folder = experiment.program().map(|program| program.folder).unwrap_or_default();
     let mounted_files = mounts.values().map(|source| folder.join(source)).filter(|path| path.is_file());
-    for path in named(experiment, values).into_iter().chain(mounted_files) {
+    for path in referenced_files(experiment, values).into_iter().chain(mounted_files) {
         hash.update_reader(fs::File::open(path)?)?;
     }
     Ok(hash.finalize().to_hex()[..32].into())
@@ -147,30 +152,33 @@ impl Bundle {
         let containers = Containers::of(experiment)?;
         let mut bundle = Self { folder: program.as_ref().map(|program| program.folder.clone()), ..Self::default() };
         let mut size = Size::default();
-        let mut pending: Vec<PathBuf> = file_of(experiment).into_iter().chain(named(experiment, values)).collect();
+        let mut pending: Vec<PathBuf> =
+            file_of(experiment).into_iter().chain(referenced_files(experiment, values)).collect();
         if let Some(program) = &program
             && needs_folder(program)
         {
             pending.push(program.folder.clone());
         }
-        // Images travel on their own, and only to the hosts that lack them.
+        // The archives of images are left out. Images travel on their own, and only to the hosts that lack them.
         let archives = program.as_ref().map(archives_of).unwrap_or_default();
         while let Some(path) = pending.pop() {
             // Skip dangling symlinks.
-            let Ok(about) = path.metadata() else { continue };
-            size.add(&path, &about, "give the program a folder of its own")?;
-            if about.is_dir() {
+            let Ok(metadata) = path.metadata() else { continue };
+            size.add(&path, &metadata, "give the program a folder of its own")?;
+            if metadata.is_dir() {
                 let entries = fs::read_dir(&path).map_err(unreadable(&path))?.flatten().map(|entry| entry.path());
                 pending.extend(entries.filter(|entry| is_bundled(entry) && !archives.contains(entry)));
-            } else if about.is_file() {
+            } else if metadata.is_file() {
                 let content = fs::read(&path).map_err(unreadable(&path))?;
-                bundle.files.insert(path, (about.permissions().mode() & 0o777 | 0o600, content));
+                // The copy keeps its permissions, and its owner can always read and write it.
+                bundle.files.insert(path, (metadata.permissions().mode() & 0o777 | 0o600, content));
             }
         }
         if !containers.is_empty()
             && let Some(program) = program
             && let Some(file) = file_of(experiment)
         {
+            // The source as it was loaded, which for a Compose file is its translation to Starlark.
             bundle.files.insert(source_file(&file, &containers.images), (0o600, experiment.source.as_bytes().into()));
             bundle.add_containers(containers, &program.folder, &mut size)?;
         }
@@ -185,39 +193,43 @@ impl Bundle {
         Ok(bundle)
     }
 
-    /// Adds the mounts, and the table that leads from the program's folder to their copies.
+    /// Adds a copy of each mount's source, and the [`TABLE`] file in the program's `folder`. That file holds
+    /// `containers`, with each mount's path replaced by the path of its copy, relative to `folder`.
     fn add_containers(&mut self, mut containers: Containers, folder: &Path, size: &mut Size) -> io::Result<()> {
+        // One `..` for each level of `folder`, which leads to the root of the unpacked bundle.
         let up_to_root: PathBuf = folder.components().skip(1).map(|_| Component::ParentDir).collect();
-        for source in containers.mounts.values_mut() {
-            let mut original = folder.join(&source);
+        for mount_path in containers.mounts.values_mut() {
+            let mut original = folder.join(&mount_path);
             // A missing source is also missing in the copy.
             if let Ok(existing) = original.canonicalize() {
                 self.add_mount(&existing, folder, size)?;
                 original = existing;
             }
-            *source = unpacked_path(&up_to_root.join(MOUNTS), &original);
+            *mount_path = unpacked_path(&up_to_root.join(MOUNTS), &original);
         }
         self.files.insert(folder.join(TABLE), (0o600, serde_json::to_vec(&containers)?));
         Ok(())
     }
 
-    /// Adds an exact copy of a mount's source, with its links and its modes.
+    /// Adds a copy of a mount's source, with its links and its modes. Like a local mount, it leaves the
+    /// [`UNMOUNTED_FOLDERS`] out of the program's folder and the folders above it.
     fn add_mount(&mut self, source: &Path, program_folder: &Path, size: &mut Size) -> io::Result<()> {
         let mut pending = vec![source.to_path_buf()];
         while let Some(path) = pending.pop() {
-            let about = path.symlink_metadata().map_err(unreadable(&path))?;
-            size.add(&path, &about, "mount less, or put the files into the image")?;
+            let metadata = path.symlink_metadata().map_err(unreadable(&path))?;
+            size.add(&path, &metadata, "mount less, or put the files into the image")?;
             let copy = unpacked_path(Path::new(MOUNTS), &path);
-            let mode = about.permissions().mode();
-            if about.is_dir() {
-                let left_out: &[&str] = if program_folder.starts_with(&path) { &UNMOUNTED_FOLDERS } else { &[] };
+            let mode = metadata.permissions().mode();
+            if metadata.is_dir() {
+                let holds_program = program_folder.starts_with(&path);
+                let left_out: &[&str] = if holds_program { &UNMOUNTED_FOLDERS } else { &[] };
                 let entries = fs::read_dir(&path).map_err(unreadable(&path))?.flatten().map(|entry| entry.path());
                 pending.extend(entries.filter(|entry| !left_out.iter().any(|name| entry.ends_with(name))));
                 // The owner must be able to fill the copy, and to remove it.
                 self.mounted_folders.insert(copy, mode & 0o7777 | 0o700);
-            } else if about.is_symlink() {
+            } else if metadata.is_symlink() {
                 self.mounted_links.insert(copy, path.read_link().map_err(unreadable(&path))?);
-            } else if about.is_file() {
+            } else if metadata.is_file() {
                 self.files.insert(copy, (mode & 0o777, fs::read(&path).map_err(unreadable(&path))?));
             }
         }
@@ -248,7 +260,8 @@ impl Bundle {
     }
 }
 
-/// Whether an entry of a program's folder is shipped with it.
+/// Whether an entry of a program's folder is shipped with it. Hidden entries, [`EXCLUDED_FOLDERS`], virtual
+/// environments and the files of shards are not.
 pub(super) fn is_bundled(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let is_excluded = path.is_dir() && (EXCLUDED_FOLDERS.contains(&&*name) || path.join("pyvenv.cfg").exists());

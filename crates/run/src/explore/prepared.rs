@@ -25,6 +25,7 @@ pub(crate) struct Prepared {
     pub(super) request: SearchRequest,
     /// The moment from which the time budget counts.
     began: Instant,
+    /// The experiment and the options of this search, which each saved failure records.
     found_by: FoundBy,
     pub(crate) variants: Variants,
     pub(crate) protocol: Arc<dyn Runnable>,
@@ -32,7 +33,7 @@ pub(crate) struct Prepared {
     pub(super) checked: Vec<String>,
     /// For a Compose file: the rows of its table, which are runs with one fault each that precede the seeds.
     pub(crate) table_plan: TablePlan,
-    /// See [`Found::basis`](crate::Found::basis).
+    /// For a Compose file: sentences on what is checked, and what is not. See [`Found::basis`](crate::Found::basis).
     pub(super) basis: Vec<String>,
     /// The callback for messages to the user during the search.
     note: Option<fn(&str)>,
@@ -45,6 +46,7 @@ impl Workbench {
     pub(crate) fn prepare_search(&self, request: &SearchRequest) -> Result<Prepared, Problems> {
         let began = Instant::now();
         let variants = self.variants(&request.run_request)?;
+        // The earlier start replaces that of `new`, so that resolving the variants counts against the time budget.
         Ok(Prepared { began, ..Prepared::new(self, request, variants)? })
     }
 
@@ -75,6 +77,7 @@ impl Workbench {
 }
 
 /// Returns the checks of a search: the user's list, or else the file's `explore_check` with the user's exceptions.
+/// An exception is `-NAME`, which takes a property away. A list that starts with one does not replace the file's.
 fn checks_of_search(experiment: &Experiment, run_request: &RunRequest) -> Option<Vec<String>> {
     if let Some(chosen) = &run_request.check
         && !is_exception(chosen)
@@ -103,6 +106,8 @@ impl Prepared {
             Services::default()
         };
 
+        // Each row is the first seed's run with the parameter `fault` set, and its round says how early it runs. A test
+        // harness is meant for random faults, so with one the rows leave half of the time to the seeds.
         let mut table_plan = TablePlan { rows: Vec::new(), shares_time: services.has_harness };
         for (round, fault) in services.rows {
             let mut run_request = RunRequest { seed: first_seed, ..first.run_request.clone() };
@@ -110,6 +115,7 @@ impl Prepared {
             let row =
                 Resolved::with_protocol(first.experiment.clone(), None, run_request, &workbench.registry, &*protocol)?;
             table_plan.rows.push((round, fault, row.settings()));
+            // No seed gets this variant. It is kept so that a failure of the row can be saved.
             variants.add(row);
         }
         Ok(Self {
@@ -126,7 +132,9 @@ impl Prepared {
         })
     }
 
-    /// Builds the simulator's search, with the whole of the request's time budget.
+    /// Builds the simulator's search, with the whole of the request's time budget. The seeds take the variants in turn,
+    /// so the number of variants is the period of their settings. With `seeds_min`, the search ends early once it has
+    /// tried that many seeds and done a fixed amount of work.
     pub(crate) fn search(&self) -> Result<Search<'_>, Problem> {
         let request = &self.request;
         let mut search =
@@ -191,6 +199,7 @@ impl Prepared {
         Some(fault.clone())
     }
 
+    /// Returns the experiment. All variants have the same one, so any seed will do.
     pub(super) fn experiment(&self) -> &Experiment {
         &self.variants.of_seed(0).experiment
     }

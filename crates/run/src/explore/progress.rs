@@ -1,4 +1,6 @@
 //! Follows a running search: reports its steps, and saves the failures of whole programs before they are shrunk.
+//!
+//! Whole programs are real processes on simulated machines, as opposed to protocols that the simulator calls.
 
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
@@ -38,7 +40,7 @@ pub enum Step<'a> {
     },
     /// A row of the [`Table`] was run.
     Tabled {
-        /// The number of all rows.
+        /// The number of rows in the whole table, including those that have not run yet.
         rows: usize,
     },
     /// The [`Table`] is complete, and the seeds follow.
@@ -77,42 +79,44 @@ impl Prepared {
         self.unshrunk.lock().unwrap_or_else(PoisonError::into_inner).remove(&cause.key())
     }
 
-    /// Records a failing run, if it is the first of its cause, and returns the size of that first run. `shrinking`
-    /// tells the user when the run will be shrunk.
-    fn record_unshrunk(&self, settings: &Settings, report: &Report, shrinking: &str) -> Size {
+    /// Records a failing run, if it is the first of its cause, and returns the size of that first run.
+    /// `when_shrunk` is the phrase that tells the user when the run will be shrunk.
+    fn record_unshrunk(&self, settings: &Settings, report: &Report, when_shrunk: &str) -> Size {
         let mut by_cause = self.unshrunk.lock().unwrap_or_else(PoisonError::into_inner);
+        // The key does not depend on the seed, so any seed will do.
         let first = by_cause.entry(Cause::of(report, 0).key()).or_insert_with(|| Unshrunk {
             size: Size::of(settings, report),
-            file: self.save_unshrunk(settings, report, shrinking),
+            file: self.save_unshrunk(settings, report, when_shrunk),
         });
         first.size
     }
 
     /// Saves and announces a failure of whole programs before it is shrunk, since shrinking can take minutes.
-    fn save_unshrunk(&self, settings: &Settings, report: &Report, shrinking: &str) -> Option<PathBuf> {
+    fn save_unshrunk(&self, settings: &Settings, report: &Report, when_shrunk: &str) -> Option<PathBuf> {
         if !self.runs_whole_programs() {
             return None;
         }
         let json = rumormill_search::Case::json_of(&self.subject().ok()?, settings, report);
-        let ends = ending_of(report);
-        let run = Run { json: &json, ends: &ends, explanation: &[], is_unshrunk: true };
+        let ending = ending_of(report);
+        let run = Run { json: &json, ends: &ending, explanation: &[], is_unshrunk: true };
         let file = self.save_run(&run, &self.request.failures);
 
         let name = match self.row_of(settings) {
             Some(fault) => format!("`{fault}`"),
             None => format!("seed {}", settings.seed),
         };
-        // The rest of a crash report follows with the shrunk failure.
-        let ends = without_output(&ends);
-        let first_line = ends.lines().next().unwrap_or_default();
+        // The note has only the first line of the ending. The rest of a crash report follows with the shrunk failure.
+        let own_text = without_output(&ending);
+        let first_line = own_text.lines().next().unwrap_or_default();
         let place = match &file {
             Ok(file) => format!("until then it is saved as {}", file.display()),
             Err(problem) => format!("it is not saved: {problem}"),
         };
-        self.note(&format!("{name} {first_line}\n{shrinking}; {place}"));
+        self.note(&format!("{name} {first_line}\n{when_shrunk}; {place}"));
         file.ok()
     }
 
+    /// Whether the peers are whole programs: servers, Maelstrom nodes, or a Python program whose peers are machines.
     fn runs_whole_programs(&self) -> bool {
         match self.program_kind() {
             Some(ProgramKind::Servers | ProgramKind::Maelstrom) => true,
