@@ -8,10 +8,13 @@ use serde_json::Value;
 use crate::fixture;
 use crate::support::{folder, run};
 
-/// Checks that `show`, `check` and `export` read the whole run in `runs/NAME`, and returns its `run.json` as stored.
+/// Checks that `show`, `check` and `export` read the whole run in `runs/NAME`, and returns its `run.json` as stored,
+/// but with the current names of properties.
 fn read(directory: &Path, name: &str, peers: u32) -> Value {
-    let stored = fs::read(directory.join("runs").join(name).join("run.json")).unwrap();
-    let stored: Value = serde_json::from_slice(&stored).unwrap();
+    let stored = fs::read_to_string(directory.join("runs").join(name).join("run.json")).unwrap();
+    let stored = stored.replace(r#""down_is_silent""#, r#""inactive_while_down""#);
+    let stored = stored.replace(r#""everyone_has_all""#, r#""eventual_delivery""#);
+    let stored: Value = serde_json::from_str(&stored).unwrap();
     let shown = run(directory, ["show", name, "--json"]).expect(0).json();
     // Skip `name`: it comes from the run's folder, which was renamed for the fixture.
     for (field, value) in stored.as_object().unwrap().iter().filter(|(field, _)| *field != "name") {
