@@ -50,10 +50,10 @@ impl Receive for Listener {
     async fn receive_number(&mut self) -> Result<usize> {
         loop {
             match self.next().await.context("the listener has ended")? {
-                ListenerEvent::Said(Message::Event { payload, .. }, _) => {
+                ListenerEvent::Message(Message::Event { payload, .. }, _) => {
                     return number(payload.as_str().unwrap_or_default());
                 }
-                ListenerEvent::Here => {}
+                ListenerEvent::Connected => {}
                 other => anyhow::bail!("{other:?}"),
             }
         }

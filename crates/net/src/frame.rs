@@ -48,8 +48,7 @@ pub enum Frame<'a> {
         body: &'a [u8],
     },
     /// An encoded [`CapabilityChain`](crate::CapabilityChain) that admits the sender to a closed network.
-    #[doc(alias = "CapabilityChain")]
-    Pass(&'a [u8]),
+    CapabilityChain(&'a [u8]),
 }
 
 /// The contents of a stream's first frame.
@@ -176,7 +175,7 @@ impl<'a> Frame<'a> {
                 if rest.is_empty() { Ok(Self::Hello(Hello { protocol, boot })) } else { Err(FrameError::Trailing) }
             }
             MESSAGE => Self::decode_message(rest, body_limit),
-            PASS if rest.len() <= MAX_CHAIN_BYTES => Ok(Self::Pass(rest)),
+            PASS if rest.len() <= MAX_CHAIN_BYTES => Ok(Self::CapabilityChain(rest)),
             _ => Err(FrameError::Unknown),
         }
     }
@@ -222,7 +221,7 @@ pub fn fuzz_frame(bytes: &[u8]) {
     let reencoded = match Frame::decode(bytes, 64 * 1024) {
         Err(_) => return,
         Ok(Frame::Hello(hello)) => hello.encode(),
-        Ok(Frame::Pass(chain)) => {
+        Ok(Frame::CapabilityChain(chain)) => {
             fuzz_chain(chain);
             encode_chain(chain)
         }
@@ -267,7 +266,7 @@ mod tests {
         #[test]
         fn a_capability_chain_frame_round_trips(chain in proptest::collection::vec(any::<u8>(), 0..MAX_CHAIN_BYTES)) {
             let bytes = encode_chain(&chain);
-            prop_assert_eq!(Frame::decode(&bytes[4..], 0), Ok(Frame::Pass(&chain)));
+            prop_assert_eq!(Frame::decode(&bytes[4..], 0), Ok(Frame::CapabilityChain(&chain)));
         }
 
         #[test]

@@ -64,9 +64,8 @@ pub struct JoinRequest {
     #[doc(alias = "address")]
     pub place: Secret,
     /// The snoop mode, which selects the debug event streams to listen to.
-    #[doc(alias = "mode")]
     #[serde(default)]
-    pub hears: SnoopMode,
+    pub mode: SnoopMode,
     /// The network's key.
     pub key: Secret,
 }

@@ -207,7 +207,7 @@ async fn exchange(
         (_, Some(reason)) => return Err(reason.into()),
         _ => Vec::new(),
     };
-    let Ok(Frame::Pass(chain)) = Frame::decode(&bytes, 0) else { return Err(EstablishError::NoPass) };
+    let Ok(Frame::CapabilityChain(chain)) = Frame::decode(&bytes, 0) else { return Err(EstablishError::NoPass) };
     let valid_for = policy.admit(key, chain)?;
     Ok((sender, receiver, hello, Some(valid_for)))
 }
@@ -308,7 +308,7 @@ async fn read_stream(inner: &Inner, remote: PeerId, slot: &Slot, link: &Establis
 
 /// Whether the frame carries a capability chain that this node, having no admission policy, does not expect.
 fn is_unexpected_chain(inner: &Inner, bytes: &[u8]) -> bool {
-    inner.trust.admission_policy().is_none() && matches!(Frame::decode(bytes, 0), Ok(Frame::Pass(_)))
+    inner.trust.admission_policy().is_none() && matches!(Frame::decode(bytes, 0), Ok(Frame::CapabilityChain(_)))
 }
 
 async fn read_datagrams(inner: &Inner, remote: PeerId, slot: &Slot, link: &Established) -> End {
@@ -347,7 +347,7 @@ fn open_frame(inner: &Inner, remote: PeerId, bytes: &Bytes) -> Result<Input, Fra
             inner.learn(records);
             Ok(Input::Message { from: remote, cause, body: bytes.slice_ref(body) })
         }
-        Frame::Hello(_) | Frame::Pass(_) => Err(FrameError::Unknown),
+        Frame::Hello(_) | Frame::CapabilityChain(_) => Err(FrameError::Unknown),
     }
 }
 

@@ -114,7 +114,7 @@ impl<P: Launch + 'static> Node<P> {
             outbox: Rc::default(),
             dials: Arc::new(Semaphore::new(MAX_DIALS)),
         };
-        let trust = match (&settings.gate, &settings.allow) {
+        let trust = match (&settings.admission_policy, &settings.allow) {
             _ if !settings.open => Trust::Members { members: Arc::clone(&members), tracker: None },
             (Some(policy), _) => Trust::Invited(policy.clone()),
             (None, Some(keys)) => Trust::Listed(Arc::new(keys.clone())),

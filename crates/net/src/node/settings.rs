@@ -55,8 +55,7 @@ pub struct NodeSettings {
     /// An optional allow list for a node with open membership. If set, only these keys may connect.
     pub allow: Option<BTreeSet<PeerKey>>,
     /// The admission policy, if `open` is set. Peers must then present a valid capability chain for the network.
-    #[doc(alias = "admission_policy")]
-    pub gate: Option<AdmissionPolicy>,
+    pub admission_policy: Option<AdmissionPolicy>,
     /// The seed of the protocol's random numbers. If `None`, the operating system provides one.
     pub seed: Option<u64>,
     /// Maximum number of indications queued for the application. At the limit the node handles no messages, timers or
@@ -91,7 +90,7 @@ impl NodeSettings {
             members: Vec::new(),
             open: false,
             allow: None,
-            gate: None,
+            admission_policy: None,
             seed: None,
             indications: MAX_INDICATIONS,
             version: 1,

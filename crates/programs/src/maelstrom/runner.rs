@@ -20,7 +20,7 @@ use super::network::{Admission, Network, Owner, Packet};
 use super::node::Node;
 use super::services::Services;
 use super::witness::{self, Failures};
-use super::{Options, Report, Results, Step, Workload, kafka, workloads};
+use super::{Options, Report, Step, Workload, kafka, workloads};
 use crate::Invocation;
 use crate::emitter::Emitter;
 use crate::process::ready;

@@ -98,7 +98,7 @@ fn take(rest: &mut &[u8]) -> Result<ListenerEvent, &'static str> {
             Message::Event { from: from.into(), signal: signal.into(), payload }
         }
     };
-    Ok(ListenerEvent::Said(message, stamp))
+    Ok(ListenerEvent::Message(message, stamp))
 }
 
 /// Fuzzes the decoder of a decrypted batch, which any holder of the network key can send.
@@ -110,13 +110,13 @@ pub fn fuzz_batch(bytes: &[u8]) {
     let incoming = read(bytes);
     assert!(incoming.len() <= MESSAGES_MAX + 1, "the batch exceeds its message limit");
     let message = incoming.iter().filter_map(|incoming| match incoming {
-        ListenerEvent::Said(message, stamp) => Some(write(message, stamp.as_ref())),
+        ListenerEvent::Message(message, stamp) => Some(write(message, stamp.as_ref())),
         _ => None,
     });
     let (count, again) = message.fold((0, Vec::new()), |(count, all), message| (count + 1, [all, message].concat()));
     let again = read(&again);
     assert!(
-        again.len() == count && again.iter().all(|incoming| matches!(incoming, ListenerEvent::Said(..))),
+        again.len() == count && again.iter().all(|incoming| matches!(incoming, ListenerEvent::Message(..))),
         "the batch does not round-trip"
     );
 }
@@ -146,7 +146,7 @@ mod tests {
         let all: Vec<_> = (0..MESSAGES_MAX as u64).map(message).collect();
         let batch: Vec<u8> = all.iter().flat_map(|(message, stamp)| write(message, stamp.as_ref())).collect();
         let sealed = envelope::seal(&keys, batch).unwrap();
-        let incoming: Vec<_> = all.into_iter().map(|(message, stamp)| ListenerEvent::Said(message, stamp)).collect();
+        let incoming: Vec<_> = all.into_iter().map(|(message, stamp)| ListenerEvent::Message(message, stamp)).collect();
         assert_eq!(open(&keys, sealed.clone()), incoming);
         assert_eq!(
             open(&other, sealed),
@@ -165,6 +165,6 @@ mod tests {
             (MESSAGES_MAX + 1, Some(&ListenerEvent::Refused("the batch has too many messages")))
         );
         let cut = read(&[&right[..], &right[1..], &right].concat());
-        assert!(matches!(&cut[..], [ListenerEvent::Said(..), ListenerEvent::Refused(_)]), "{cut:?}");
+        assert!(matches!(&cut[..], [ListenerEvent::Message(..), ListenerEvent::Refused(_)]), "{cut:?}");
     }
 }

@@ -32,14 +32,11 @@ const OPENED_MAX: usize = 8;
 #[non_exhaustive]
 pub enum ListenerEvent {
     /// Connected: messages are received from now on.
-    #[doc(alias = "Connected")]
-    Here,
+    Connected,
     /// Disconnected: the broker is down or unreachable. The listener keeps retrying.
-    #[doc(alias = "Disconnected")]
-    Away(BrokerError),
+    Disconnected(BrokerError),
     /// A message was received. Messages from Python charts have no `Stamp`.
-    #[doc(alias = "Message")]
-    Said(Message, Option<Stamp>),
+    Message(Message, Option<Stamp>),
     /// A message could not be decrypted or decoded. It is rejected and not redelivered.
     Refused(&'static str),
 }
@@ -121,7 +118,7 @@ impl ListenerEvent {
             return Self::Refused("the message is too long");
         }
         match Message::open(keys, body) {
-            Ok(message) => Self::Said(message, stamp.and_then(|stamp| Stamp::open(keys, stamp))),
+            Ok(message) => Self::Message(message, stamp.and_then(|stamp| Stamp::open(keys, stamp))),
             Err(why) => Self::Refused(why),
         }
     }
@@ -139,7 +136,7 @@ async fn receive_from_broker(broker: Broker, network: Network, pattern: String, 
     while !sender.is_closed() {
         let (why, was_connected) = consume_until_lost(&broker, network, &pattern, &keys, &sender).await;
         pause = if was_connected { BACKOFF[0] } else { (pause * 2).min(BACKOFF[1]) };
-        if sender.send(ListenerEvent::Away(why).into()).await.is_err() {
+        if sender.send(ListenerEvent::Disconnected(why).into()).await.is_err() {
             return;
         }
         sleep(pause).await;
@@ -148,7 +145,7 @@ async fn receive_from_broker(broker: Broker, network: Network, pattern: String, 
 
 async fn receive_from_links(links: Links, network: Network, pattern: String, keys: Keys, sender: Sender<Received>) {
     let mut subscription = links.subscribe(network, &pattern).await;
-    let mut next = Some(ListenerEvent::Here.into());
+    let mut next = Some(ListenerEvent::Connected.into());
     while let Some(incoming) = next {
         if sender.send(incoming).await.is_err() {
             return;
@@ -181,7 +178,7 @@ async fn consume_until_lost(
     let (mut waiting, mut lost) = (Vec::new(), pin!(connection.listen_network_io_failure()));
     let mut redeclare = interval_at(Instant::now() + REDECLARE_EVERY, REDECLARE_EVERY);
     redeclare.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut next = Some(Received::from(ListenerEvent::Here));
+    let mut next = Some(Received::from(ListenerEvent::Connected));
     while let Some(received) = next.take() {
         if !received.events.is_empty() && sender.send(received).await.is_err() {
             break;

@@ -29,8 +29,7 @@ pub struct Settings {
     /// The chart's name on the snoop networks.
     pub name: String,
     /// The transport of the networks.
-    #[doc(alias = "transport")]
-    pub carrier: Transport,
+    pub transport: Transport,
     /// Default routing key, for events that the chart transmits without one.
     pub says: String,
     /// Subscription pattern: the routing keys that the chart receives.
@@ -55,7 +54,7 @@ impl Settings {
         let (says, carrier) = (key.into(), carrier.into());
         Self {
             name: name.into(),
-            carrier,
+            transport: carrier,
             hears: says.clone(),
             says,
             mesh,
@@ -194,7 +193,8 @@ type CausedEvent = (Event<Value>, Option<Cause>);
 
 impl<D: Send + 'static> Running<D> {
     fn new(machine: Machine<D, Value>, settings: Settings, drawing: Drawing) -> Self {
-        let start_publisher = |network, keys: &Keys| Publisher::start(settings.carrier.clone(), network, keys.clone());
+        let start_publisher =
+            |network, keys: &Keys| Publisher::start(settings.transport.clone(), network, keys.clone());
         Self {
             machine,
             drawing,
@@ -209,7 +209,7 @@ impl<D: Send + 'static> Running<D> {
     }
 
     async fn run(mut self, mut commands: mpsc::Receiver<Command>, state: watch::Sender<&'static str>) {
-        let Settings { carrier, hears, mesh, address, .. } = self.settings.clone();
+        let Settings { transport: carrier, hears, mesh, address, .. } = self.settings.clone();
         let mut listener = Listener::start(carrier.clone(), Network::Mesh, hears, mesh);
         self.settings.address = Some(match address {
             Some(address) => address,
@@ -261,7 +261,7 @@ impl<D: Send + 'static> Running<D> {
 
     /// Converts a listener event to a statechart event, if it carries one.
     fn on_listener_event(&mut self, incoming: ListenerEvent, routing_key: &str) -> Option<CausedEvent> {
-        if let ListenerEvent::Said(_, Some(stamp)) = &incoming
+        if let ListenerEvent::Message(_, Some(stamp)) = &incoming
             && !self.is_new(stamp)
         {
             return None;
@@ -269,8 +269,8 @@ impl<D: Send + 'static> Running<D> {
         let name = &self.settings.name;
         match incoming {
             // By miros-rabbitmq's convention, a node ignores an event whose payload is its own name.
-            ListenerEvent::Said(Message::Event { payload, .. }, _) if payload == name.as_str() => None,
-            ListenerEvent::Said(Message::Event { from, signal, payload }, stamp) => {
+            ListenerEvent::Message(Message::Event { payload, .. }, _) if payload == name.as_str() => None,
+            ListenerEvent::Message(Message::Event { from, signal, payload }, stamp) => {
                 let now = SystemTime::now();
                 if let Some(stamp) = &stamp {
                     self.clock.observe(stamp.time, now);
@@ -283,18 +283,18 @@ impl<D: Send + 'static> Running<D> {
                 tracing::warn!(name, why, network = ?Network::Mesh, routing_key, "refused a message");
                 None
             }
-            ListenerEvent::Away(error) => {
+            ListenerEvent::Disconnected(error) => {
                 tracing::warn!(name, %error, "disconnected from the mesh");
                 None
             }
             // Text on the mesh is a Python node's probe for a broker.
-            ListenerEvent::Said(Message::Text(_), _) | ListenerEvent::Here => None,
+            ListenerEvent::Message(Message::Text(_), _) | ListenerEvent::Connected => None,
         }
     }
 
     /// Returns `false` for a duplicate message. The check is skipped on direct links, which never deliver duplicates.
     fn is_new(&mut self, stamp: &Stamp) -> bool {
-        matches!(self.settings.carrier, Transport::Links(_)) || self.known.is_new(stamp)
+        matches!(self.settings.transport, Transport::Links(_)) || self.known.is_new(stamp)
     }
 
     fn stamp(&mut self, cause: Option<&Cause>) -> Stamp {

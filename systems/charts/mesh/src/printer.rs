@@ -29,7 +29,7 @@ pub(crate) fn print(settings: &Settings) -> JoinSet<()> {
     for (&network, &colors) in &settings.prints {
         let keys = if network == Network::Spy { &settings.spy } else { &settings.trace };
         let Some(keys) = keys else { continue };
-        let (mut snoop, own) = (Snoop::start(settings.carrier.clone(), &[network], keys), settings.name.clone());
+        let (mut snoop, own) = (Snoop::start(settings.transport.clone(), &[network], keys), settings.name.clone());
         printing.spawn(async move {
             while let Some(event) = snoop.next().await {
                 match event {

@@ -19,11 +19,9 @@ const ALONE_MAX: Duration = Duration::from_secs(3);
 #[non_exhaustive]
 pub enum SnoopEvent {
     /// Connected: all snoop messages are received from now on.
-    #[doc(alias = "Connected")]
-    Here,
+    Connected,
     /// Disconnected: the broker is down or unreachable. Reported once per outage while the snoop keeps retrying.
-    #[doc(alias = "Disconnected")]
-    Away(String),
+    Disconnected(String),
     /// Disconnected, over direct links: no other program is connected.
     Alone,
     /// A message was rejected for this reason. Each reason is reported only once.
@@ -31,8 +29,7 @@ pub enum SnoopEvent {
     /// A trace or spy line. Lines from Python charts have no `Stamp`.
     Line(Line, Option<Stamp>),
     /// A chart descriptor.
-    #[doc(alias = "Descriptor")]
-    Portrait(Box<ChartDescriptor>, Stamp),
+    Descriptor(Box<ChartDescriptor>, Stamp),
 }
 
 #[allow(clippy::large_enum_variant, reason = "almost every update is the large one")]
@@ -97,23 +94,23 @@ impl Snoop {
             }
         };
         match incoming {
-            ListenerEvent::Here => {
+            ListenerEvent::Connected => {
                 self.disconnected.remove(&network);
                 self.report_connected()
             }
-            ListenerEvent::Away(error) => {
+            ListenerEvent::Disconnected(error) => {
                 self.disconnected.insert(network);
-                self.report_disconnected(SnoopEvent::Away(error.to_string()))
+                self.report_disconnected(SnoopEvent::Disconnected(error.to_string()))
             }
             ListenerEvent::Refused(why) => self
                 .refused
                 .insert(why)
                 .then(|| SnoopEvent::Refused(format!("{why} ({network:?} network, routing key {key:?})"))),
-            ListenerEvent::Said(Message::Text(text), stamp) => match (ChartDescriptor::read(&text), stamp) {
-                (Some(descriptor), Some(stamp)) => Some(SnoopEvent::Portrait(Box::new(descriptor), stamp)),
+            ListenerEvent::Message(Message::Text(text), stamp) => match (ChartDescriptor::read(&text), stamp) {
+                (Some(descriptor), Some(stamp)) => Some(SnoopEvent::Descriptor(Box::new(descriptor), stamp)),
                 (_, stamp) => Some(SnoopEvent::Line(Line::read(network, &text), stamp)),
             },
-            ListenerEvent::Said(Message::Event { .. }, _) => None,
+            ListenerEvent::Message(Message::Event { .. }, _) => None,
         }
     }
 
@@ -126,7 +123,7 @@ impl Snoop {
     fn report_connected(&mut self) -> Option<SnoopEvent> {
         (self.disconnected.is_empty() && !self.is_alone).then(|| {
             self.is_reported = false;
-            SnoopEvent::Here
+            SnoopEvent::Connected
         })
     }
 }
@@ -154,13 +151,16 @@ mod tests {
         let keys: Keys = Keys::generate().parse().unwrap();
         let unreachable: crate::Broker = "amqp://guest:guest@127.0.0.1:1".parse().unwrap();
         let mut snoop = Snoop::start(unreachable, &[Network::Trace, Network::Spy], &keys);
-        let gone = || ListenerEvent::Away(crate::BrokerError::Address("gone".into()));
+        let gone = || ListenerEvent::Disconnected(crate::BrokerError::Address("gone".into()));
         let mut event = |network, incoming| snoop.read(Update::Heard(network, incoming, "a.b".into()));
-        assert!(matches!(event(Network::Trace, gone()), Some(SnoopEvent::Away(_))));
+        assert!(matches!(event(Network::Trace, gone()), Some(SnoopEvent::Disconnected(_))));
         assert_eq!([event(Network::Spy, gone()), event(Network::Trace, gone())], [None, None]);
-        assert_eq!(event(Network::Trace, ListenerEvent::Here), None, "one network is still disconnected");
-        assert_eq!(event(Network::Spy, ListenerEvent::Here), Some(SnoopEvent::Here));
-        assert!(matches!(event(Network::Spy, gone()), Some(SnoopEvent::Away(_))), "a new outage is reported again");
+        assert_eq!(event(Network::Trace, ListenerEvent::Connected), None, "one network is still disconnected");
+        assert_eq!(event(Network::Spy, ListenerEvent::Connected), Some(SnoopEvent::Connected));
+        assert!(
+            matches!(event(Network::Spy, gone()), Some(SnoopEvent::Disconnected(_))),
+            "a new outage is reported again"
+        );
         let refused = SnoopEvent::Refused("another key (Spy network, routing key \"a.b\")".into());
         assert_eq!(event(Network::Spy, ListenerEvent::Refused("another key")), Some(refused));
         assert_eq!(event(Network::Trace, ListenerEvent::Refused("another key")), None);

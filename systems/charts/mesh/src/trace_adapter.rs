@@ -69,14 +69,14 @@ impl TraceAdapter {
     pub fn take(&mut self, now: SystemTime, incoming: &SnoopEvent, out: &mut impl Sink) {
         match incoming {
             SnoopEvent::Line(line, stamp) => self.add(now, line, stamp.as_ref(), out),
-            SnoopEvent::Portrait(descriptor, stamp) => self.show(now, descriptor, stamp, out),
+            SnoopEvent::Descriptor(descriptor, stamp) => self.show(now, descriptor, stamp, out),
             SnoopEvent::Refused(why) => self.note(now, "refused", &format!("refused a message: {why}"), out),
-            SnoopEvent::Away(why) => {
+            SnoopEvent::Disconnected(why) => {
                 self.is_disconnected = true;
                 self.note(now, "away", &format!("{why}; trying again"), out);
             }
             SnoopEvent::Alone => self.note(now, "away", "no other program responds; trying again", out),
-            SnoopEvent::Here => {
+            SnoopEvent::Connected => {
                 self.is_disconnected = false;
                 self.note(now, "here", "listening to the network", out);
                 let now = micros(now);
@@ -314,7 +314,7 @@ mod tests {
 
     fn descriptor(seconds: u64, state: &str) -> SnoopEvent {
         let chart = rumormill_core::chart::Chart::new("light", "red").state("red").state("green");
-        SnoopEvent::Portrait(Box::new(ChartDescriptor { chart, state: state.into() }), stamp(seconds))
+        SnoopEvent::Descriptor(Box::new(ChartDescriptor { chart, state: state.into() }), stamp(seconds))
     }
 
     fn line(network: Network, seconds: u64, text: &str, cause: Option<u64>) -> SnoopEvent {
@@ -339,9 +339,9 @@ mod tests {
         assert!(fixture.pass(17).is_empty());
         assert_eq!(fixture.take(20, &descriptor(20, "red")), [(Kind::Restarted, String::new()), entered("red")]);
         // No chart is marked as stopped while the snoop is disconnected.
-        fixture.take(21, &SnoopEvent::Away("no broker".into()));
+        fixture.take(21, &SnoopEvent::Disconnected("no broker".into()));
         assert!(fixture.pass(90).is_empty());
-        fixture.take(100, &SnoopEvent::Here);
+        fixture.take(100, &SnoopEvent::Connected);
         assert!(fixture.pass(105).is_empty());
         assert_eq!(fixture.pass(110), [(Kind::Stopped, String::new())]);
     }

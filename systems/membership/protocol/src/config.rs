@@ -22,8 +22,7 @@ pub struct Config {
     /// must leave time for the suspicion to reach the suspect, and for the refutation to reach all other members.
     pub suspicion_factor: u32,
     /// Retransmit multiplier, λ in the SWIM paper: an update is sent about λ·log₂(n) times. 1 to 20, by default 3.
-    #[doc(alias = "retransmit_multiplier")]
-    pub spread: u32,
+    pub retransmit_multiplier: u32,
     /// Maximum number of updates piggybacked on one message. 1 to [`PIGGYBACK_MAX`], by default 8.
     pub piggyback: usize,
     /// Lifeguard's extensions, which reduce the false positives that slow members cause.
@@ -90,7 +89,7 @@ impl Config {
             indirect: 3,
             suspicion: true,
             suspicion_factor: 3,
-            spread: 3,
+            retransmit_multiplier: 3,
             piggyback: 8,
             lifeguard: Lifeguard::ALL,
             detector: Detector::Probes,
@@ -113,7 +112,7 @@ impl Config {
         ensure(timeout.contains(&self.ping_timeout), "ping_timeout", "must be 1ms to half the period")?;
         ensure(self.indirect <= 16, "indirect", "must be 0 to 16")?;
         ensure((1..=100).contains(&self.suspicion_factor), "suspicion_factor", "must be 1 to 100")?;
-        ensure((1..=20).contains(&self.spread), "spread", "must be 1 to 20")?;
+        ensure((1..=20).contains(&self.retransmit_multiplier), "spread", "must be 1 to 20")?;
         ensure((1..=PIGGYBACK_MAX).contains(&self.piggyback), "piggyback", "must be 1 to 64")?;
         ensure((2..=1_000_000).contains(&self.members_max), "members_max", "must be 2 to 1000000")?;
         ensure(self.lifeguard.health_max <= 100, "health_max", "must be 0 to 100")?;
@@ -131,7 +130,7 @@ impl Config {
     /// Returns the retransmit limit of an update, λ·⌈log₂(`members` + 1)⌉.
     #[must_use]
     pub fn times(&self, members: usize) -> u32 {
-        self.spread * (members as u64 + 1).next_power_of_two().trailing_zeros().max(1)
+        self.retransmit_multiplier * (members as u64 + 1).next_power_of_two().trailing_zeros().max(1)
     }
 
     /// Returns the suspicion timeout for a group of this size.
@@ -176,7 +175,7 @@ mod tests {
 
     #[test]
     fn retransmissions_grow_with_the_group_size() {
-        let config = Config { spread: 3, ..Config::default() };
+        let config = Config { retransmit_multiplier: 3, ..Config::default() };
         assert_eq!([0, 1, 2, 3, 4, 15, 16, 1_000].map(|members| config.times(members)), [3, 3, 6, 6, 9, 12, 15, 30]);
     }
 

@@ -80,7 +80,7 @@ impl Membership {
 
     /// Returns the grace period before heartbeats are due. It equals the dissemination time, 2·log2(N + 1) periods.
     fn grace(&self, config: &Config) -> Duration {
-        config.period * 2 * (config.times(self.group()) / config.spread)
+        config.period * 2 * (config.times(self.group()) / config.retransmit_multiplier)
     }
 }
 

@@ -12,8 +12,7 @@ pub struct Config {
     /// refuses to vote for this long after it has heard from its leader.
     pub timeout: Duration,
     /// Maximum heartbeat interval. Random jitter shortens each interval by up to 25 %.
-    #[doc(alias = "heartbeat_interval")]
-    pub beat_every: Duration,
+    pub heartbeat_interval: Duration,
     /// Maximum number of non-empty AppendEntries in flight to one follower. Later proposals are batched.
     pub window: usize,
     /// Maximum size in bytes of the entries in one message, and of a single command. A message, including the framing
@@ -75,7 +74,7 @@ impl Config {
     pub fn new(timeout: Duration) -> Self {
         Self {
             timeout,
-            beat_every: timeout / HEARTBEATS_PER_TIMEOUT,
+            heartbeat_interval: timeout / HEARTBEATS_PER_TIMEOUT,
             window: 8,
             batch_bytes: 32 * 1024,
             uncommitted_max: 10_000,

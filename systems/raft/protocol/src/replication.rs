@@ -45,7 +45,7 @@ impl<C: Command> Raft<C> {
         self.abort_stalled_change(cx);
         self.untrack_removed(cx);
         self.begin_round(cx);
-        let beat_every = cx.rng.between(cx.config.beat_every * 3 / 4, cx.config.beat_every);
+        let beat_every = cx.rng.between(cx.config.heartbeat_interval * 3 / 4, cx.config.heartbeat_interval);
         cx.set_timer(beat_every, Timer::Beat(self.vote.term));
         self.advance(cx);
     }

@@ -21,8 +21,7 @@ pub struct Config {
     pub spares: u32,
     /// Bootstrap deadline, in local time. A replica that starts with an empty disk before the deadline bootstraps the
     /// store. After the deadline, an empty disk is treated as lost.
-    #[doc(alias = "bootstrap")]
-    pub founding: Instant,
+    pub bootstrap_until: Instant,
     /// Mean interval between gossip rounds. Each interval is drawn from 0.5 to 1.5 times this.
     pub gossip_every: Duration,
     /// Number of new updates that triggers gossip before the next round.
@@ -34,8 +33,7 @@ pub struct Config {
     /// Acknowledgement level: how durable an update must be before it is acknowledged.
     pub ack: Ack,
     /// Consensus group that orders forced and immediate calls and changes the membership.
-    #[doc(alias = "consensus")]
-    pub council: raft::Config,
+    pub consensus: raft::Config,
     /// Lease duration: a replica that has not heard from the primary for this long accepts no updates, so it can be
     /// evicted safely. With `None` it always accepts them, and the operator must make sure that an evicted one is dead.
     pub lease: Option<Duration>,

@@ -309,11 +309,11 @@ impl Cluster {
         Config {
             replicas: self.replicas.len() as u32,
             front_ends: self.front_ends.len() as u32,
-            founding: if founding { Instant::MAX } else { Instant::ZERO },
+            bootstrap_until: if founding { Instant::MAX } else { Instant::ZERO },
             gossip_every: Duration::from_millis(settings.gossip_ms),
             delta: Duration::from_millis(settings.delta_ms),
             ack: settings.ack,
-            council: consensus_config(Duration::from_millis(settings.council_ms)),
+            consensus: consensus_config(Duration::from_millis(settings.council_ms)),
             lease: settings.lease_ms.map(Duration::from_millis),
             retry_after: Duration::from_millis(settings.retry_ms),
             overload: settings.overload,

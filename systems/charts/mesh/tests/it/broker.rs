@@ -27,7 +27,7 @@ fn counter() -> Chart<u64, Value> {
 
 fn total(incoming: ListenerEvent) -> Option<u64> {
     match incoming {
-        ListenerEvent::Said(Message::Event { signal, payload, .. }, _) if signal == "TOTAL" => payload.as_u64(),
+        ListenerEvent::Message(Message::Event { signal, payload, .. }, _) if signal == "TOTAL" => payload.as_u64(),
         _ => None,
     }
 }
@@ -71,7 +71,7 @@ async fn messaging_and_snooping_survive_a_broker_restart() {
     };
     // Retry until the node has subscribed, because earlier messages are discarded.
     let first = wait_for_event(&mut spy, |incoming| match incoming {
-        ListenerEvent::Said(Message::Text(line), _) => Some(Line::read(Network::Spy, &line)),
+        ListenerEvent::Message(Message::Text(line), _) => Some(Line::read(Network::Spy, &line)),
         _ => None,
     });
     assert_eq!(first.await.text, "till START");
@@ -96,7 +96,7 @@ async fn messaging_and_snooping_survive_a_broker_restart() {
     assert!(timeout(Duration::from_secs(1), wait_for_event(&mut wrong_key, is_refused)).await.is_err());
 
     rabbit.end();
-    wait_for_event(&mut totals, |incoming| matches!(incoming, ListenerEvent::Away(_)).then_some(())).await;
+    wait_for_event(&mut totals, |incoming| matches!(incoming, ListenerEvent::Disconnected(_)).then_some(())).await;
     add("shop.till", 1_000).await;
     // A listener at the other broker still receives messages immediately.
     node.post("ADD", json!(100)).await;
@@ -110,7 +110,7 @@ async fn messaging_and_snooping_survive_a_broker_restart() {
 
     node.post("STOP", Value::Null).await;
     let stopped = wait_for_event(&mut trace, |incoming| match incoming {
-        ListenerEvent::Said(Message::Text(line), _) => {
+        ListenerEvent::Message(Message::Text(line), _) => {
             Some(Line::read(Network::Trace, &line)).filter(|line| line.signal() == Some("STOP"))
         }
         _ => None,

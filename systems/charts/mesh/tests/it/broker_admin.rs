@@ -21,10 +21,9 @@ fn control(rabbit: &Rabbit, arguments: &str) -> Vec<u8> {
 
 async fn disconnect_reason(url: String, keys: &Keys) -> String {
     let mut listener = Listener::start(url.parse::<Broker>().unwrap(), Network::Mesh, "#", keys.clone());
-    wait_for_event(
-        &mut listener,
-        |incoming| if let ListenerEvent::Away(why) = incoming { Some(why.to_string()) } else { None },
-    )
+    wait_for_event(&mut listener, |incoming| {
+        if let ListenerEvent::Disconnected(why) = incoming { Some(why.to_string()) } else { None }
+    })
     .await
 }
 
@@ -37,7 +36,7 @@ async fn publish_until_received(publisher: &Publisher, listener: &mut Listener, 
             sleep(Duration::from_millis(200)).await;
         }
     };
-    let is_expected = |incoming| matches!(incoming, ListenerEvent::Said(body, _) if body == message).then_some(());
+    let is_expected = |incoming| matches!(incoming, ListenerEvent::Message(body, _) if body == message).then_some(());
     tokio::select! { () = publish => {}, () = wait_for_event(listener, is_expected) => {} }
 }
 

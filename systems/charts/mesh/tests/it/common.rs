@@ -11,7 +11,7 @@ pub async fn wait_for_event<T>(listener: &mut Listener, mut wanted: impl FnMut(L
     let incoming = async {
         loop {
             let incoming = listener.next().await.unwrap();
-            if let ListenerEvent::Away(error) = &incoming {
+            if let ListenerEvent::Disconnected(error) = &incoming {
                 eprintln!("{error}");
             }
             if let Some(found) = wanted(incoming) {
@@ -24,5 +24,5 @@ pub async fn wait_for_event<T>(listener: &mut Listener, mut wanted: impl FnMut(L
 
 /// A `wait_for_event` filter that matches a successful connection.
 pub fn is_connected(incoming: ListenerEvent) -> Option<()> {
-    (incoming == ListenerEvent::Here).then_some(())
+    (incoming == ListenerEvent::Connected).then_some(())
 }

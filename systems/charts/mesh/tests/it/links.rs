@@ -49,7 +49,7 @@ async fn messaging_and_snooping_work_over_direct_links() {
     let mut wrong_key = Listener::start(second.clone(), Network::Mesh, "strange", snoop.clone());
     let mut spy = Listener::start(second.clone(), Network::Spy, Network::Spy.key(), snoop.clone());
     for listener in [&mut doubled, &mut wrong_key, &mut spy] {
-        assert_eq!(wait_for_event(listener).await, ListenerEvent::Here);
+        assert_eq!(wait_for_event(listener).await, ListenerEvent::Connected);
     }
     for links in [&first, &second, &third] {
         wait_for_peers(links, 2).await;
@@ -58,7 +58,7 @@ async fn messaging_and_snooping_work_over_direct_links() {
     let mut settings = Settings::new("doubler", first.clone(), "double", mesh.clone());
     settings.spy = Some(snoop);
     let _node = NetworkedChart::start(&doubler(), (), settings);
-    let ListenerEvent::Said(Message::Text(line), _) = wait_for_event(&mut spy).await else {
+    let ListenerEvent::Message(Message::Text(line), _) = wait_for_event(&mut spy).await else {
         panic!("there is no line")
     };
     assert_eq!(Line::read(Network::Spy, &line).text, "doubler START");
@@ -76,7 +76,9 @@ async fn messaging_and_snooping_work_over_direct_links() {
         let reply = loop {
             // Responses to the retries may still arrive.
             match wait_for_event(&mut doubled).await {
-                ListenerEvent::Said(Message::Event { payload, .. }, stamp) if payload == right => break stamp.unwrap(),
+                ListenerEvent::Message(Message::Event { payload, .. }, stamp) if payload == right => {
+                    break stamp.unwrap();
+                }
                 _ => {}
             }
         };
@@ -94,7 +96,7 @@ async fn messaging_and_snooping_work_over_direct_links() {
     let (fourth, _four) = program(&[second.contact()]).await;
     wait_for_peers(&fourth, 2).await;
     Publisher::start(fourth.clone(), Network::Mesh, mesh).publish("double", &ask(json!(4))).await;
-    while !matches!(wait_for_event(&mut doubled).await, ListenerEvent::Said(Message::Event { payload, .. }, _) if payload == json!([4, 4]))
+    while !matches!(wait_for_event(&mut doubled).await, ListenerEvent::Message(Message::Event { payload, .. }, _) if payload == json!([4, 4]))
     {
     }
 }
@@ -110,7 +112,7 @@ async fn a_late_observer_receives_the_descriptor_of_an_idle_chart() {
     let mut snoop = Snoop::start(second, &[Network::Trace, Network::Spy], &keys);
     let descriptor = async {
         loop {
-            if let SnoopEvent::Portrait(descriptor, stamp) = snoop.next().await.unwrap() {
+            if let SnoopEvent::Descriptor(descriptor, stamp) = snoop.next().await.unwrap() {
                 return (descriptor, stamp);
             }
         }

@@ -121,7 +121,7 @@ async fn ask(node: &NetworkedChart, answers: &mut UnboundedReceiver<Value>, payl
 /// Returns the named chart's next line that contains `part`.
 async fn line(listener: &mut Listener, network: Network, name: &str, part: &str) -> Line {
     let wanted = |incoming| match incoming {
-        ListenerEvent::Said(Message::Text(text), _) => {
+        ListenerEvent::Message(Message::Text(text), _) => {
             Some(Line::read(network, &text)).filter(|line| line.name == name && line.text.contains(part))
         }
         _ => None,
@@ -177,7 +177,7 @@ async fn rust_and_python_charts_interoperate() {
     // At startup, the Python chart probes for a broker by publishing a text message.
     let mut python_chart = PythonChart::start(&python, rabbit.port, &texts).await;
     let is_probe =
-        |incoming| matches!(incoming, ListenerEvent::Said(Message::Text(text), _) if text.len() == 12).then_some(());
+        |incoming| matches!(incoming, ListenerEvent::Message(Message::Text(text), _) if text.len() == 12).then_some(());
     wait_for_event(&mut all, is_probe).await;
 
     // The Rust chart joins while Python is already running.
@@ -226,7 +226,7 @@ async fn rust_and_python_charts_interoperate() {
     // Unlike Python, the Rust chart reconnects after a broker outage and flushes its queue.
     drop(python_chart);
     rabbit.end();
-    wait_for_event(&mut all, |incoming| matches!(incoming, ListenerEvent::Away(_)).then_some(())).await;
+    wait_for_event(&mut all, |incoming| matches!(incoming, ListenerEvent::Disconnected(_)).then_some(())).await;
     for number in 0..ROUNDS {
         node.post("ASK", json!(number)).await;
     }
@@ -235,7 +235,7 @@ async fn rust_and_python_charts_interoperate() {
     wait_for_event(&mut all, is_connected).await;
     for number in 0..ROUNDS {
         let sender_and_payload = |incoming| match incoming {
-            ListenerEvent::Said(Message::Event { payload, .. }, Some(stamp)) => Some((stamp.by, payload)),
+            ListenerEvent::Message(Message::Event { payload, .. }, Some(stamp)) => Some((stamp.by, payload)),
             _ => None,
         };
         assert_eq!(wait_for_event(&mut all, sender_and_payload).await, ("crab_ao".into(), json!(number)));

@@ -188,7 +188,7 @@ impl Outputs {
     /// Adds a snoop event to the diagram and the recording.
     fn take(&mut self, adapter: &mut TraceAdapter, event: &SnoopEvent) {
         let now = SystemTime::now();
-        if let (SnoopEvent::Portrait(descriptor, _), Some(recorder)) = (event, &mut self.recorder) {
+        if let (SnoopEvent::Descriptor(descriptor, _), Some(recorder)) = (event, &mut self.recorder) {
             recorder.publish(&descriptor.chart);
         }
         adapter.pass(now, self);
@@ -259,19 +259,19 @@ async fn listen(args: &SnoopArgs, keys: Keys) -> CommandResult {
             () = &mut over => break (Exit::Success, Outcome::Completed),
         };
         let Some(event) = event else { break (Exit::Success, Outcome::Completed) };
-        was_connected |= event == SnoopEvent::Here;
+        was_connected |= event == SnoopEvent::Connected;
         match &event {
             SnoopEvent::Line(line, _) if !is_wanted(args, line) => continue,
             // When filtering, skip chart descriptors, which would add excluded charts to the output.
-            SnoopEvent::Portrait(..) if args.name.is_some() || args.signal.is_some() => continue,
+            SnoopEvent::Descriptor(..) if args.name.is_some() || args.signal.is_some() => continue,
             SnoopEvent::Line(line, _) => show(args, line),
             SnoopEvent::Refused(why) => output::note(&format!("warning: refused a message: {why}")),
-            SnoopEvent::Away(why) if !was_connected => {
+            SnoopEvent::Disconnected(why) if !was_connected => {
                 output::note(&format!("{why}; trying again\nif this persists, {}", args.remedy(&place)));
             }
-            SnoopEvent::Away(why) => output::note(&format!("{why}; trying again")),
+            SnoopEvent::Disconnected(why) => output::note(&format!("{why}; trying again")),
             SnoopEvent::Alone => output::note("no other program responds; trying again"),
-            SnoopEvent::Here => output::note(&output::quiet(&format!("listening to {place}"))),
+            SnoopEvent::Connected => output::note(&output::quiet(&format!("listening to {place}"))),
             _ => {}
         }
         kept.take(&mut adapter, &event);

@@ -128,7 +128,7 @@ impl Dht {
             return self.end_session(cx, &session, End::Through { has_new_versions: session.has_new_versions });
         };
         cx.send(session.with, message);
-        cx.set_timer(cx.config.answer_within, Timer::Session(ticket));
+        cx.set_timer(cx.config.replica_timeout, Timer::Session(ticket));
         self.sessions.open.insert(ticket, session);
     }
 

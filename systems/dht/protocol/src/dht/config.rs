@@ -18,35 +18,28 @@ pub struct Config {
     /// The configuration of the underlying ring.
     pub ring: ring::Config,
     /// Replication factor N: replicas per key, 1 to [`REPLICATION_FACTOR_MAX`], if the ring has that many peers.
-    #[doc(alias = "replication_factor")]
-    pub copies: usize,
+    pub replication_factor: usize,
     /// Read quorum R: the replicas that must answer a read. If R + W > N, a read sees the preceding write.
-    #[doc(alias = "read_quorum")]
-    pub read: usize,
+    pub read_quorum: usize,
     /// Write quorum W: the replicas that must acknowledge a write.
-    #[doc(alias = "write_quorum")]
-    pub write: usize,
+    pub write_quorum: usize,
     /// Replica timeout: how long the coordinator waits for a replica before skipping it.
-    #[doc(alias = "replica_timeout")]
-    pub answer_within: Duration,
+    pub replica_timeout: Duration,
     /// The timeout for an entire operation, including retries.
-    #[doc(alias = "timeout")]
-    pub patience: Duration,
+    pub request_timeout: Duration,
     /// Anti-entropy interval: about how often an owner reconciles its range with its replicas.
     #[doc(alias = "anti_entropy")]
     pub sync_every: Duration,
     /// Tombstone retention: the minimum time that deleted keys are remembered, by default for ever. With a limit, a
     /// node that returns with an older disk resurrects deleted values.
-    #[doc(alias = "tombstone")]
-    pub remember_deleted: Duration,
+    pub tombstone_ttl: Duration,
     /// Maximum time that a leaving node spends handing off its keys.
     pub leave_within: Duration,
     /// The synthetic load that each node generates.
     pub load: load::Config,
     /// Rate limit: the bytes per second that one peer may store on this node, with a burst of ten seconds' worth.
     /// `None` is unlimited.
-    #[doc(alias = "rate_limit")]
-    pub intake: Option<u64>,
+    pub rate_limit: Option<u64>,
     /// The size of the record cache in bytes; other records are read from disk. `None` keeps all records in memory, as
     /// the property checks require.
     pub cache_bytes: Option<usize>,
@@ -92,20 +85,20 @@ impl Config {
         }
         Ok(Self {
             ring,
-            copies,
+            replication_factor: copies,
             // The quorums are capped at the replication factor.
-            read: count(parameters, "read_quorum", copies / 2 + 1, 1, REPLICATION_FACTOR_MAX)?.min(copies),
-            write: count(parameters, "write_quorum", copies / 2 + 1, 1, REPLICATION_FACTOR_MAX)?.min(copies),
-            answer_within: span(parameters, "response_timeout", Duration::from_millis(300))?,
-            patience: span(parameters, "request_timeout", Duration::from_secs(10))?,
+            read_quorum: count(parameters, "read_quorum", copies / 2 + 1, 1, REPLICATION_FACTOR_MAX)?.min(copies),
+            write_quorum: count(parameters, "write_quorum", copies / 2 + 1, 1, REPLICATION_FACTOR_MAX)?.min(copies),
+            replica_timeout: span(parameters, "response_timeout", Duration::from_millis(300))?,
+            request_timeout: span(parameters, "request_timeout", Duration::from_secs(10))?,
             sync_every: span(parameters, "sync_every", Duration::from_secs(2))?,
-            remember_deleted: match injected_bug(parameters)? {
+            tombstone_ttl: match injected_bug(parameters)? {
                 Some(InjectedBug::ForgetsTombstones) => Duration::from_millis(100),
                 _ => span(parameters, "tombstone_ttl", Duration::MAX)?,
             },
             leave_within: span(parameters, "leave_within", Duration::from_secs(30))?,
             load: load::Config::from_parameters(parameters)?,
-            intake: Some(count(parameters, "rate_limit", 0, 0, usize::MAX)? as u64).filter(|bytes| *bytes > 0),
+            rate_limit: Some(count(parameters, "rate_limit", 0, 0, usize::MAX)? as u64).filter(|bytes| *bytes > 0),
             cache_bytes: None,
             quota: None,
             attack: attack(parameters)?,

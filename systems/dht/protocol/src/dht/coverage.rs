@@ -75,7 +75,7 @@ impl Dht {
     /// Loads the coverage record. Call this after the ring has started.
     pub(super) fn load_coverage(&mut self, cx: &mut Context<'_, Self>, was_member: bool) {
         let me = self.ring.node().id();
-        let bytes = cx.stored(disk_key(cx.config.copies));
+        let bytes = cx.stored(disk_key(cx.config.replication_factor));
         let stored = bytes.as_ref().and_then(|bytes| postcard::from_bytes::<Record>(bytes).ok());
         self.coverage.record = stored.unwrap_or_default();
         let record = match stored.filter(|record| record.me == me) {
@@ -100,14 +100,16 @@ impl Dht {
         let (me, mut nodes) = (self.ring.node(), Arc::default());
         cx.embed(|cx| nodes = self.ring.bootstrap_nodes(cx));
         match nodes.binary_search(&me) {
-            Ok(at) if nodes.len() > cx.config.copies => nodes[(at + nodes.len() - cx.config.copies) % nodes.len()].id(),
+            Ok(at) if nodes.len() > cx.config.replication_factor => {
+                nodes[(at + nodes.len() - cx.config.replication_factor) % nodes.len()].id()
+            }
             _ => me.id(),
         }
     }
 
     fn set_coverage(&mut self, cx: &mut Context<'_, Self>, record: Record) {
         if std::mem::replace(&mut self.coverage.record, record) != record {
-            cx.write(disk_key(cx.config.copies).to_vec(), postcard::to_vec(&record).ok());
+            cx.write(disk_key(cx.config.replication_factor).to_vec(), postcard::to_vec(&record).ok());
         }
     }
 
@@ -182,7 +184,7 @@ impl Dht {
         if !self.is_isolated() {
             self.coverage.awaited = 0;
         }
-        let (record, reachable) = (self.coverage.record, self.known_nodes().min(cx.config.read));
+        let (record, reachable) = (self.coverage.record, self.known_nodes().min(cx.config.read_quorum));
         let quorum = if has_left { reachable } else { reachable.max(record.quorum) };
         self.set_coverage(cx, Record { quorum, ..record });
     }

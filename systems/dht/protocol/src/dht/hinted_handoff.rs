@@ -97,7 +97,12 @@ impl Dht {
             }
             None if self.collection.is_some() => return,
             // A new member waits one lease period, so that owners can announce which ranges it replicates.
-            None if self.member_since.is_none_or(|since| cx.config.copies > 1 && cx.now.since(since) < lease) => return,
+            None if self
+                .member_since
+                .is_none_or(|since| cx.config.replication_factor > 1 && cx.now.since(since) < lease) =>
+            {
+                return;
+            }
             None => {
                 covered = self.misplaced_coverage(cx, lease);
                 let start = covered.map(|range| next(range.after));
@@ -152,7 +157,7 @@ impl Dht {
         let range = Range { after: before(key), upto: owner.id() };
         let replicas = owners.iter().map(|node| node.peer()).filter(|&peer| !is_leaving || peer != cx.me);
         let replicas: Vec<PeerId> =
-            replicas.filter(|peer| !self.handoff.skipped.contains(peer)).take(cx.config.copies).collect();
+            replicas.filter(|peer| !self.handoff.skipped.contains(peer)).take(cx.config.replication_factor).collect();
         if replicas.is_empty() {
             // No other node can take the keys.
             return self.depart(cx);

@@ -80,7 +80,7 @@ impl KeyStore {
             }
         });
         let count = unreadable.len();
-        if count > 0 && (cx.config.copies == 1 || cx.neighbors.is_empty()) {
+        if count > 0 && (cx.config.replication_factor == 1 || cx.neighbors.is_empty()) {
             cx.halt(format_args!(
                 "{count} keys cannot be decoded and may have no other copy; they are unchanged: restore a backup"
             ));

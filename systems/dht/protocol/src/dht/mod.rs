@@ -186,7 +186,7 @@ impl Dht {
     /// Whether a lookup result predates this node's join, because `owners` is short enough to be the whole ring but
     /// omits this node. A write that used such a result would reach too few replicas.
     fn is_unknown_to(&self, cx: &Context<'_, Self>, owners: &[ring::Node]) -> bool {
-        let are_all = owners.len() < cx.config.ring.successors.min(cx.config.copies);
+        let are_all = owners.len() < cx.config.ring.successors.min(cx.config.replication_factor);
         are_all && self.is_member() && owners.iter().all(|node| node.peer() != cx.me)
     }
 
@@ -324,7 +324,7 @@ impl Protocol for Dht {
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
-        let intake = cx.config.intake;
+        let intake = cx.config.rate_limit;
         match admission::refusal(&message) {
             Some(why) => cx.indicate(Indication::Misbehaved { peer: from, why }),
             None if intake.is_some_and(|intake| !self.rate_limits.permit(from, &message, cx.now, intake)) => {}

@@ -96,7 +96,7 @@ impl Dht {
         self.owned_ranges.owners.retain(|_, replicated| cx.now.since(replicated.last_announced) < every * LEASE_ROUNDS);
         self.update_coverage(cx, Vec::new());
         self.expire_collection(cx.now);
-        self.key_store.sweep(cx, cx.config.remember_deleted);
+        self.key_store.sweep(cx, cx.config.tombstone_ttl);
         cx.measure("stored_bytes", self.key_store.bytes());
         // Re-announce the ranges, so that the replicas' leases on them do not expire during a long round.
         for &(peer, range) in self.owned_ranges.round.iter().flat_map(|round| &round.with) {
@@ -126,7 +126,7 @@ impl Dht {
     fn begin_round(&mut self, cx: &mut Context<'_, Self>, second: bool) {
         let own: Vec<PreferenceList> = PreferenceList::all(&self.ring).collect();
         let others = |own: &PreferenceList| {
-            let (range, copies) = (own.range, cx.config.copies);
+            let (range, copies) = (own.range, cx.config.replication_factor);
             let others: Vec<PeerId> = own.nodes.iter().skip(1).take(copies - 1).map(|node| node.peer()).collect();
             others.into_iter().map(move |peer| (peer, range))
         };

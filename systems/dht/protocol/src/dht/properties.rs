@@ -49,7 +49,7 @@ fn replicas_agree(world: &World<'_, Dht>) -> Result<(), String> {
         members.values().flat_map(|peer| peer.state.key_store().iter().map(|(key, _)| key)).collect();
     for key in keys {
         let mut first: Option<(Node, &Versions)> = None;
-        for (node, replica) in replicas(&members, key, world.config.copies) {
+        for (node, replica) in replicas(&members, key, world.config.replication_factor) {
             let Some(copy) = replica.key_store().get(key) else {
                 return Err(format!("{node:?} lacks {key:?}"));
             };
@@ -69,7 +69,7 @@ fn nothing_is_lost(world: &World<'_, Dht>) -> Result<(), String> {
     for peer in world.all() {
         for (&key, mine) in peer.state.load().mine() {
             let mut merged = Versions::default();
-            for (_, replica) in replicas(&members, key, world.config.copies) {
+            for (_, replica) in replicas(&members, key, world.config.replication_factor) {
                 if let Some(copy) = replica.key_store().get(key) {
                     merged.merge(copy, world.time);
                 }

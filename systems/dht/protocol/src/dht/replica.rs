@@ -22,14 +22,14 @@ impl Dht {
     ) {
         let (copy, whole) = (self.replica_state(cx, key), self.has_complete_data(cx, key));
         let route = theirs.map_or(Route::Right, |theirs| self.check_view(cx, key, theirs));
-        let ticket = if self.is_new() || cx.config.copies == 1 { ticket | IS_NEW } else { ticket };
+        let ticket = if self.is_new() || cx.config.replication_factor == 1 { ticket | IS_NEW } else { ticket };
         self.send_or_handle(cx, from, Message::Have { ticket, copy, whole, route });
     }
 
     /// Checks the coordinator's view of a key's replicas against this node's preference list.
     fn check_view(&self, cx: &Context<'_, Self>, key: Id, theirs: u64) -> Route {
         match PreferenceList::own(&self.ring, key) {
-            Some(own) if view(&own.nodes, cx.config.copies) == theirs => Route::Right,
+            Some(own) if view(&own.nodes, cx.config.replication_factor) == theirs => Route::Right,
             Some(own) => Route::Changed(own),
             None => Route::Elsewhere,
         }

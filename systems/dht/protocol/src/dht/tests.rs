@@ -342,7 +342,7 @@ fn reconciling_one_changed_key_exchanges_few_hashes() {
 #[test]
 fn values_and_tombstones_expire() {
     let mut table = Table::new(1);
-    table.nodes[0].config.remember_deleted = Duration::from_secs(24 * 60 * 60);
+    table.nodes[0].config.tombstone_ttl = Duration::from_secs(24 * 60 * 60);
     let options = Options { keep_for: Some(Duration::from_secs(60)), ..Options::default() };
     let key = Id::of(b"short");
     table.ask(1, Request::Put { call: 0, key, value: "lived".into(), options });

@@ -75,7 +75,8 @@ impl Dht {
     /// Records the replicas of this node's ranges in the trace, if they have changed.
     pub(super) fn show_replicas(&mut self, cx: &mut Context<'_, Self>) {
         let owned = PreferenceList::all(&self.ring).filter(|_| self.is_member());
-        let replica_nodes = distinct(owned.flat_map(|own| own.nodes.into_iter().skip(1).take(cx.config.copies - 1)));
+        let replica_nodes =
+            distinct(owned.flat_map(|own| own.nodes.into_iter().skip(1).take(cx.config.replication_factor - 1)));
         let now = view(&replica_nodes, replica_nodes.len());
         if std::mem::replace(&mut self.shown, now) != now {
             cx.relate("copy", replica_nodes.iter().map(|node| node.peer()).collect::<Vec<PeerId>>());

@@ -35,11 +35,9 @@ pub struct Config {
     /// Kademlia's parameters.
     pub kademlia: kademlia::Settings,
     /// The number of bootstrap peers, which start out as a fully converged ring. The other peers join that ring.
-    #[doc(alias = "bootstrap")]
-    pub founders: u32,
+    pub bootstrap_peers: u32,
     /// The end of the bootstrap phase. A peer that first boots after this time joins the ring instead of creating it.
-    #[doc(alias = "bootstrap")]
-    pub founding: Instant,
+    pub bootstrap_until: Instant,
     /// The interval between the joins of successive nodes.
     pub join_every: Duration,
     /// The mean interval between rounds of stabilization and routing table refresh.
@@ -52,8 +50,7 @@ pub struct Config {
     pub tries: u32,
     /// Eclipse attack defense: before dropping a successor that is missing from a neighbor's list, ping it. An attacker
     /// that lists only colluders then cannot hide honest nodes, but dead nodes stay listed slightly longer.
-    #[doc(alias = "eclipse")]
-    pub doubt: bool,
+    pub verify_successors: bool,
     /// Whether the ring re-forms after all its nodes were down: a restarted member that finds no ring bootstraps a new
     /// one, and these rings later merge.
     pub reforms: bool,
@@ -130,15 +127,15 @@ impl Config {
             proximity: count(parameters, "proximity", 0, 0..=SUCCESSORS_MAX as u64)? as usize,
             paths: kademlia.paths,
             kademlia,
-            founders,
+            bootstrap_peers: founders,
             reforms: false,
-            founding: Instant::ZERO + founding,
+            bootstrap_until: Instant::ZERO + founding,
             join_every: span(parameters, "join_every", Duration::from_millis(100))?,
             stabilize_every: span(parameters, "stabilize_every", Duration::from_millis(500))?,
             refresh: count(parameters, "refresh", 1, 1..=BITS.into())? as usize,
             timeout: span(parameters, "timeout", Duration::from_millis(500))?,
             tries: count(parameters, "tries", 2, 1..=100)? as u32,
-            doubt: flag(parameters, "verify_successors")?,
+            verify_successors: flag(parameters, "verify_successors")?,
             load_after: span(parameters, "load_after", Duration::from_millis(1))?,
             think: span(parameters, "think", Duration::from_millis(500))?,
             virtual_nodes,
@@ -168,7 +165,7 @@ impl Config {
             // In a simulation, a peer's id equals its peer number.
             return Arc::clone(&self.table);
         }
-        let founders = (1..=self.founders).zip(ids);
+        let founders = (1..=self.bootstrap_peers).zip(ids);
         let mut table: Vec<Node> = founders
             .flat_map(|(number, peer)| for_peer(peer, for_seat(&self.virtual_nodes, number) as usize))
             .collect();

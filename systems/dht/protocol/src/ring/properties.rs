@@ -76,7 +76,7 @@ fn nearest(nodes: &[Node], key: Id) -> Option<Node> {
 
 fn owners_are_right(world: &World<'_, Ring>) -> Result<(), String> {
     let stayed = members(world).filter(|ring| !ring.has_rejoined).count();
-    if world.config.founders != world.count() || stayed != world.count() as usize {
+    if world.config.bootstrap_peers != world.count() || stayed != world.count() as usize {
         return Ok(());
     }
     let circle: Vec<Node> = circle(world).into_keys().collect();

@@ -28,8 +28,9 @@ impl Ring {
         self.virtual_nodes = VirtualNodes::new(Neighbors::alone(Node::new(cx.me, 0), cx.config.successors));
         self.show_position(cx);
         self.restarted = (cx.config.reforms && Self::was_member(cx)).then_some(cx.now);
-        let Some(newcomers) = self.seat.peerid.checked_sub(cx.config.founders).filter(|&number| number > 0) else {
-            if cx.now < cx.config.founding && cx.stored(MEMBER).is_none() {
+        let Some(newcomers) = self.seat.peerid.checked_sub(cx.config.bootstrap_peers).filter(|&number| number > 0)
+        else {
+            if cx.now < cx.config.bootstrap_until && cx.stored(MEMBER).is_none() {
                 return self.bootstrap(cx);
             }
             self.has_rejoined = true;
@@ -192,7 +193,7 @@ impl Ring {
     /// Adopts a live successor's successor list. With eclipse defense on, first pings known nodes that the list omits.
     fn handle_list(&mut self, cx: &mut Context<'_, Self>, place: u16, successor: Node, list: &[Node]) {
         let Some(neighbors) = self.virtual_nodes.get_mut(place) else { return };
-        if !cx.config.doubt {
+        if !cx.config.verify_successors {
             return neighbors.hear(successor, list);
         }
         for missing in neighbors.hear_and_doubt(successor, list) {

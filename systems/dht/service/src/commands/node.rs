@@ -65,7 +65,8 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     protect(args, folder.path())?;
     settings.allows_jobs = args.allow_jobs;
     let before = LastStart::read(folder.path());
-    settings.copies = args.copies.map(usize::from).or(before.map(|before| before.copies)).unwrap_or(settings.copies);
+    settings.replication_factor =
+        args.copies.map(usize::from).or(before.map(|before| before.copies)).unwrap_or(settings.replication_factor);
     settings.quota = args.quota.map_or(before.and_then(|before| before.quota), |size| NonZeroU64::new(size.as_u64()));
     settings.upload_limit = args.upload_limit.and_then(|kib| NonZeroU64::new(u64::from(kib.get()) << 10));
     runtime()?.block_on(run(args, Seeds::of(targets), settings))
@@ -185,7 +186,7 @@ async fn start_at(args: &NodeArgs, settings: &Settings, listen: SocketAddr) -> R
     let mut settings = settings.clone();
     settings.listen = SocketAddr::new(listen.ip(), port);
     let path = settings.folder.join(LAST_START);
-    let start = LastStart { listen: settings.listen, copies: settings.copies, quota: settings.quota };
+    let start = LastStart { listen: settings.listen, copies: settings.replication_factor, quota: settings.quota };
     let node = Node::start(settings).await?;
     if let Err(error) = rumormill_fs::replace(&path, serde_json::to_vec(&start).unwrap_or_default()) {
         tracing::warn!("{}: {error}; pass the address with --listen at the next start", path.display());

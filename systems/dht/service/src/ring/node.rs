@@ -123,12 +123,12 @@ impl Node {
         let admission = access::admission(&settings.access, &settings.folder, &identity)?;
         let mut node =
             node::settings(PROTOCOL, &settings.folder, settings.listen, settings.advertise, contacts.clone());
-        node.gate.clone_from(&admission);
+        node.admission_policy.clone_from(&admission);
         if let Access::Listed(keys) = &settings.access {
             node.allow = Some(keys.iter().copied().collect());
         }
         let is_restricted = node.allow.is_some() || admission.is_some();
-        let has_replicas = !contacts.is_empty() && settings.copies > 1;
+        let has_replicas = !contacts.is_empty() && settings.replication_factor > 1;
         (node.version, node.format, node.accepts_lost_commits) = (VERSION, FORMAT, has_replicas);
         (node.cache_bytes, node.has_large_values) = (CACHE_BYTES, true);
         let start = || rumormill_net::Node::<StorageNode>::start_on_thread(node.clone(), config.clone());
@@ -142,7 +142,7 @@ impl Node {
         };
 
         let (copies, advertise, folder, known) =
-            (settings.copies, settings.advertise, settings.folder, Mutex::new(known));
+            (settings.replication_factor, settings.advertise, settings.folder, Mutex::new(known));
         let (calls, shares) = (Arc::new(Calls::new()), Arc::new(Shares::default()));
         let inner = Inner {
             net,

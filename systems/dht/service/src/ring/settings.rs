@@ -40,8 +40,7 @@ pub struct Settings {
     pub access: Access,
     /// Replication factor, 1 to 16; it must be the same on all nodes of a ring. A write is acknowledged once every
     /// replica has it on disk, so it survives the simultaneous loss of all but one of them.
-    #[doc(alias = "replication_factor")]
-    pub copies: usize,
+    pub replication_factor: usize,
     /// The upload limit for shared content in bytes per second. `None` is unlimited.
     pub upload_limit: Option<NonZeroU64>,
     /// The total size of values, in bytes, above which the node refuses writes. Shared content does not count.
@@ -61,7 +60,7 @@ impl Settings {
             join: Vec::new(),
             found: false,
             access: Access::Automatic,
-            copies: REPLICATION_FACTOR,
+            replication_factor: REPLICATION_FACTOR,
             upload_limit: None,
             quota: None,
             allows_jobs: false,
@@ -84,16 +83,16 @@ impl Settings {
     }
 
     pub(super) fn config(&self) -> Result<Config, ParameterError> {
-        check_count("copies", self.copies, REPLICATION_FACTOR_MAX)?;
+        check_count("copies", self.replication_factor, REPLICATION_FACTOR_MAX)?;
         // Real nodes are not numbered as simulated peers are, so each is configured as if it were the only peer.
         let count = |name: &str, count: usize| (name.to_string(), Value::Count(count as u64));
-        let copies = self.copies;
+        let copies = self.replication_factor;
         let rate_limit = count("rate_limit", RATE_LIMIT);
         let parameters =
             [count("peers", 1), count("replication_factor", copies), count("write_quorum", copies), rate_limit];
         let mut config = <StorageNode as Launch>::config(&Parameters(parameters.into()))?;
         config.swarm.upload_limit = self.upload_limit;
-        config.table.ring.doubt = true;
+        config.table.ring.verify_successors = true;
         config.table.cache_bytes = Some(CACHE_BYTES);
         config.table.quota = self.quota.map(NonZeroU64::get);
         Ok(config)
@@ -108,8 +107,8 @@ mod tests {
     fn the_write_quorum_equals_the_replication_factor() {
         let mut settings = Settings::new("folder", ([127, 0, 0, 1], 0).into());
         let config = settings.config().unwrap().table;
-        assert_eq!((config.copies, config.write, config.read), (3, 3, 2));
-        settings.copies = 17;
+        assert_eq!((config.replication_factor, config.write_quorum, config.read_quorum), (3, 3, 2));
+        settings.replication_factor = 17;
         assert_eq!(settings.config().unwrap_err().to_string(), "copies: 17 is not between 1 and 16");
     }
 }

@@ -32,13 +32,12 @@ pub struct Shared {
     /// Whether the node has the complete content.
     pub is_complete: bool,
     /// The reason why the content cannot be downloaded, if any.
-    #[doc(alias = "error")]
-    pub trouble: Option<&'static str>,
+    pub error: Option<&'static str>,
 }
 
 impl Shared {
     const fn new(root: Id) -> Self {
-        Self { root, contents: 0, of: 1, here: 0, length: 0, from: 0, is_complete: false, trouble: None }
+        Self { root, contents: 0, of: 1, here: 0, length: 0, from: 0, is_complete: false, error: None }
     }
 }
 
@@ -83,7 +82,7 @@ impl Shares {
                 let (of, here) = (contents, length);
                 (root, Shared { contents, of, here, length, is_complete: true, ..Shared::new(root) })
             }
-            Indication::Impossible { root, why } => (root, Shared { trouble: Some(why), ..Shared::new(root) }),
+            Indication::Impossible { root, why } => (root, Shared { error: Some(why), ..Shared::new(root) }),
             Indication::Misbehaved { peer, why } => return tracing::warn!(%peer, why, "a peer misbehaved"),
             _ => return,
         };

@@ -40,7 +40,7 @@ impl SwimConfig {
         config.indirect = size("indirect", config.indirect)?;
         config.suspicion = flag("suspicion", config.suspicion)?;
         config.suspicion_factor = small("suspicion_factor", config.suspicion_factor)?;
-        config.spread = small("spread", config.spread)?;
+        config.retransmit_multiplier = small("spread", config.retransmit_multiplier)?;
         config.piggyback = size("piggyback", config.piggyback)?;
         config.sync_every = span("sync_every", config.sync_every)?;
         config.reconnect_every = span("reconnect_every", config.reconnect_every)?;

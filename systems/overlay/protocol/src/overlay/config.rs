@@ -27,11 +27,9 @@ pub struct Config {
     /// Interval between rewirings.
     pub epoch: Duration,
     /// Heartbeat interval: how often a node pings its neighbors.
-    #[doc(alias = "heartbeat")]
-    pub beat: Duration,
+    pub heartbeat_every: Duration,
     /// How long a node waits for the response to a ping before it counts the ping as missed.
-    #[doc(alias = "timeout")]
-    pub answer_within: Duration,
+    pub response_timeout: Duration,
     /// Whether a link to a failed node is replaced immediately instead of in the next epoch.
     pub repairs_at_once: bool,
     /// Whether delays are estimated from Vivaldi coordinates instead of a ping to each node.
@@ -47,14 +45,12 @@ pub struct Config {
     /// Number of consecutive epochs without rewiring that a node needs before it reports that it is done.
     pub steady: u64,
     /// The number of packets that each node sends to random destinations as synthetic load.
-    #[doc(alias = "packets")]
-    pub parcels: u64,
+    pub packets: u64,
     /// Think time: the mean interval between two packets of the synthetic load.
     pub think: Duration,
     /// Multipath redundancy: each packet is sent over this many node-disjoint paths at once, 1 to 16, and the first
     /// copy to arrive counts. For latency-sensitive traffic.
-    #[doc(alias = "multipath")]
-    pub copies: usize,
+    pub disjoint_paths: usize,
 }
 
 impl Config {
@@ -93,8 +89,8 @@ impl Config {
             metric,
             loads: if has("load") { parameters.per_peer("load")? } else { Arc::default() },
             epoch: span(parameters, "epoch", Duration::from_millis(60_000))?,
-            beat: span(parameters, "heartbeat_every", Duration::from_millis(20_000))?,
-            answer_within: span(parameters, "response_timeout", Duration::from_millis(3_000))?,
+            heartbeat_every: span(parameters, "heartbeat_every", Duration::from_millis(20_000))?,
+            response_timeout: span(parameters, "response_timeout", Duration::from_millis(3_000))?,
             repairs_at_once: flag("repairs_at_once", false)? || donated > 0,
             coordinates,
             probes,
@@ -102,9 +98,9 @@ impl Config {
             cheaters: count(parameters, "cheaters", 0, 0..=peers.into())? as u32,
             exaggeration: number("exaggeration", 2.0)?,
             steady: count(parameters, "steady", 3, 0..=1_000_000)?,
-            parcels: count(parameters, "packets", 0, 0..=1_000_000)?,
+            packets: count(parameters, "packets", 0, 0..=1_000_000)?,
             think: span(parameters, "think", Duration::from_millis(1_000))?,
-            copies: count(parameters, "disjoint_paths", 1, 1..=16)? as usize,
+            disjoint_paths: count(parameters, "disjoint_paths", 1, 1..=16)? as usize,
         })
     }
 

@@ -22,7 +22,7 @@ impl Overlay {
         let round = self.distances.begin(cx.now, peers.clone());
         let sum = compares.then(|| self.states.sum());
         cx.send_all(peers, &Message::Ping { round, sum });
-        cx.set_timer(cx.config.answer_within, Timer::Late(round));
+        cx.set_timer(cx.config.response_timeout, Timer::Late(round));
     }
 
     /// Pings the candidate neighbors, or a sample of them. With coordinates enabled, the first round pings them all.

@@ -349,7 +349,7 @@ impl Overlay {
     }
 
     fn report(&mut self, cx: &mut Context<'_, Self>) {
-        let goal = cx.config.steady + cx.config.parcels;
+        let goal = cx.config.steady + cx.config.packets;
         let current = self.stable_epochs.min(cx.config.steady) + self.traffic.finished;
         cx.progress(TARGET, current, goal);
         if current >= goal {
@@ -439,12 +439,12 @@ impl Protocol for Overlay {
         self.traffic.begin_at(cx.now.as_nanos());
         self.ping_candidates(cx);
         // Stagger the nodes' epochs, so that they rewire in turn and see each other's changes.
-        let (epoch, beat) = (cx.config.epoch, cx.config.beat);
-        let first = cx.config.answer_within + cx.rng.between(Duration::ZERO, epoch.min(beat));
+        let (epoch, beat) = (cx.config.epoch, cx.config.heartbeat_every);
+        let first = cx.config.response_timeout + cx.rng.between(Duration::ZERO, epoch.min(beat));
         cx.set_timer(first, Timer::Epoch);
         let beat = cx.rng.between(beat / 2, beat);
         cx.set_timer(beat, Timer::Beat);
-        if cx.config.parcels > 0 {
+        if cx.config.packets > 0 {
             cx.set_timer(2 * epoch, Timer::Think);
         }
         self.report(cx);
@@ -502,7 +502,7 @@ impl Protocol for Overlay {
             Timer::Epoch => self.epoch(cx),
             Timer::Beat => {
                 self.ping(cx, self.links.clone(), true);
-                cx.set_timer(cx.config.beat, Timer::Beat);
+                cx.set_timer(cx.config.heartbeat_every, Timer::Beat);
             }
             Timer::Late(round) => {
                 let down = self.distances.close(round);

@@ -119,12 +119,12 @@ impl Overlay {
             route = self.best_path(cx, open.to, &[]);
         }
         let mut used = open.avoided.clone();
-        for copy in 1..=cx.config.copies {
+        for copy in 1..=cx.config.disjoint_paths {
             let Some(next) = route.take() else { break };
             open.last_path.extend(intermediates(&next).iter().copied());
             used.extend(intermediates(&next));
             self.forward(cx, (cx.me, number), next, open.bytes.clone());
-            if copy < cx.config.copies {
+            if copy < cx.config.disjoint_paths {
                 route = self.best_path(cx, open.to, &used);
             }
         }
@@ -180,7 +180,7 @@ impl Overlay {
 
     /// Sends the next packet of the synthetic load to a random node.
     pub(super) fn think(&mut self, cx: &mut Context<'_, Self>) {
-        if self.traffic.sent >= cx.config.parcels {
+        if self.traffic.sent >= cx.config.packets {
             return;
         }
         if let Some(&to) = cx.rng.choose(cx.neighbors) {

@@ -85,7 +85,7 @@ mod tests {
     fn invalid_settings_are_reported() {
         let mut settings = Settings::new("folder", ([127, 0, 0, 1], 0).into());
         let config = settings.config().unwrap();
-        assert_eq!((config.degree, config.open, config.beat), (4, true, Duration::from_secs(3)));
+        assert_eq!((config.degree, config.open, config.heartbeat_every), (4, true, Duration::from_secs(3)));
         settings.degree = 0;
         assert_eq!(settings.config().unwrap_err().to_string(), "degree: 0 is not between 1 and 64");
         (settings.degree, settings.epoch) = (1, Duration::ZERO);

@@ -15,8 +15,7 @@ pub struct Config {
     /// Minimum election timeout; each timeout is random, between this value and twice this value.
     pub timeout: Duration,
     /// Heartbeat interval.
-    #[doc(alias = "heartbeat_interval")]
-    pub beat_every: Duration,
+    pub heartbeat_interval: Duration,
     /// How long a peer must follow the same leader before it reports that it is done.
     pub settle: Duration,
 }
@@ -35,7 +34,7 @@ impl Config {
         Ok(Self {
             peers: parameters.peers()?,
             timeout,
-            beat_every: timeout / HEARTBEATS_PER_TIMEOUT,
+            heartbeat_interval: timeout / HEARTBEATS_PER_TIMEOUT,
             settle: span("settle", Duration::from_secs(3))?,
         })
     }

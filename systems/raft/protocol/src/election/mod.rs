@@ -294,7 +294,7 @@ impl Election {
     fn heartbeat(&self, cx: &mut Context<'_, Self>) {
         let term = self.vote.term;
         cx.send_all(cx.neighbors.iter().copied(), &Message::Beat { term });
-        cx.set_timer(cx.config.beat_every, Timer::Beat(term));
+        cx.set_timer(cx.config.heartbeat_interval, Timer::Beat(term));
     }
 
     /// Becomes a follower and records `leader`, if known. A deposed leader restarts its election timeout.

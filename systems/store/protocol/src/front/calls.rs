@@ -181,7 +181,7 @@ impl<A: Application> FrontEnd<A> {
         }
         chain.tried += 1;
         chain.is_backing_off = false;
-        let detection_time = cx.config.council.timeout * 3;
+        let detection_time = cx.config.consensus.timeout * 3;
         // The primary may need this long to detect that a barrier has failed, because it checks only at gossip rounds.
         // Trying other replicas meanwhile would not help.
         let least = match session.calls.front().map(|first| first.order) {

@@ -22,7 +22,7 @@ impl<A: Application> Replica<A> {
     pub(super) fn boot(&mut self, cx: &mut Context<'_, Store<A>>) {
         let founders = numbers(cx, self.seat, cx.config.replicas);
         let was_removed = cx.stored(disk::DISMISSED).is_some();
-        let is_founder = founders.contains(&cx.me) && cx.now < cx.config.founding && !was_removed;
+        let is_founder = founders.contains(&cx.me) && cx.now < cx.config.bootstrap_until && !was_removed;
         let mut mode = BootMode::Restart;
         self.consensus.cursor.replicas.members.clone_from(&founders);
         if founders.contains(&cx.me) && !was_removed {

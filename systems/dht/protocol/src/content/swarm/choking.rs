@@ -28,11 +28,11 @@ impl Exchange {
         if cx.now < self.slots.next_round {
             return;
         }
-        self.slots.next_round = cx.now + cx.config.round;
+        self.slots.next_round = cx.now + cx.config.rechoke_every;
         let Some(regular) = self.slot_count(cx).checked_sub(1) else { return };
         let best = self.best(cx);
         if cx.now >= self.slots.next_optimistic || !self.slots.optimistic.is_some_and(|peer| best.contains(&peer)) {
-            self.slots.next_optimistic = cx.now + cx.config.chance;
+            self.slots.next_optimistic = cx.now + cx.config.optimistic_unchoke_every;
             self.slots.optimistic = cx.rng.choose(best.get(regular..).unwrap_or_default()).copied();
         }
         let optimistic = self.slots.optimistic;

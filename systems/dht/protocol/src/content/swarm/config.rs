@@ -16,11 +16,9 @@ pub struct Config {
     #[doc(alias = "unchoke")]
     pub slots: u32,
     /// Rechoke interval: how often a peer reselects the neighbors that it uploads to.
-    #[doc(alias = "rechoke")]
-    pub round: Duration,
+    pub rechoke_every: Duration,
     /// Optimistic unchoke interval.
-    #[doc(alias = "optimistic_unchoke")]
-    pub chance: Duration,
+    pub optimistic_unchoke_every: Duration,
     /// A peer's upload limit in bytes per second, across all torrents.
     pub upload_limit: Option<NonZeroU64>,
     /// A bug to inject, to verify that the property checks detect it.
@@ -41,7 +39,14 @@ pub enum InjectedBug {
 impl Default for Config {
     fn default() -> Self {
         let (round, chance) = (Duration::from_secs(10), Duration::from_secs(30));
-        Self { slots: 4, round, chance, upload_limit: None, flaw: None, example: None }
+        Self {
+            slots: 4,
+            rechoke_every: round,
+            optimistic_unchoke_every: chance,
+            upload_limit: None,
+            flaw: None,
+            example: None,
+        }
     }
 }
 
@@ -68,8 +73,8 @@ impl Config {
         let kib = count(parameters, "kib", 16 << 10, 0..=16 << 20)?;
         Ok(Self {
             slots: count(parameters, "slots", usual.slots.into(), 1..=1_000)? as u32,
-            round: span(parameters, "rechoke_every", usual.round)?,
-            chance: span(parameters, "optimistic_unchoke_every", usual.chance)?,
+            rechoke_every: span(parameters, "rechoke_every", usual.rechoke_every)?,
+            optimistic_unchoke_every: span(parameters, "optimistic_unchoke_every", usual.optimistic_unchoke_every)?,
             upload_limit: NonZeroU64::new(count(parameters, "upload_limit", 0, 0..=u64::MAX)?),
             flaw: injected_bug(parameters)?,
             example: Some(Example::new(kib << 10, [holders, selfish, liars].map(|count| count as u32))),

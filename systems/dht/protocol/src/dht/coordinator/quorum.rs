@@ -24,7 +24,9 @@ impl Dht {
         // Write first to a replica that may be over quota, so that it can refuse before the others store the value.
         // Otherwise anti-entropy would copy the refused value to the full replica anyway.
         let is_full = |node: &Node| self.calls.full.contains(&node.peer());
-        if let (Stage::Writing, Some(full)) = (stage, call.nodes.iter().take(cx.config.copies).position(is_full)) {
+        if let (Stage::Writing, Some(full)) =
+            (stage, call.nodes.iter().take(cx.config.replication_factor).position(is_full))
+        {
             call.nodes.swap(0, full);
         }
         self.contact_more_nodes(cx, ticket);
@@ -34,7 +36,7 @@ impl Dht {
     pub(super) fn wait(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         call.round += 1;
-        cx.set_timer(cx.config.answer_within, Timer::Late { ticket, round: call.round });
+        cx.set_timer(cx.config.replica_timeout, Timer::Late { ticket, round: call.round });
     }
 
     /// Contacts enough additional nodes to reach the quorum even if no outstanding request is answered.
@@ -62,7 +64,7 @@ impl Dht {
         // The owner is contacted first, and checks the coordinator's hash of the preference list (`view`). A hash of 0
         // forces it to return its range and preference list, which then fill the route cache.
         let owner = call.next().next().filter(|&owner| call.asked == 0 && owner != cx.me);
-        let mut view = owner.map(|_| if call.is_fresh { 0 } else { view(&call.nodes, cx.config.copies) });
+        let mut view = owner.map(|_| if call.is_fresh { 0 } else { view(&call.nodes, cx.config.replication_factor) });
         let next: SmallVec<PeerId, 4> = call.next().take(missing).collect();
         call.asked += next.len();
         for peer in next {
@@ -80,7 +82,7 @@ impl Dht {
             Operation::Keep(versions) => {
                 let copy = ReplicaState { versions: versions.clone(), now: cx.now };
                 // Send to all replicas at first, and later to one fallback node per missing acknowledgement.
-                let count = if call.asked == 0 { cx.config.copies } else { missing };
+                let count = if call.asked == 0 { cx.config.replication_factor } else { missing };
                 let to: SmallVec<PeerId, 4> = call.next().take(count).collect();
                 call.asked += to.len();
                 for peer in to {
@@ -97,7 +99,7 @@ impl Dht {
         }
         let Some(writer) = call.next().next() else { return };
         call.asked += 1;
-        let copies = if cx.config.flaw == Some(InjectedBug::AnswersAlone) { 0 } else { cx.config.copies };
+        let copies = if cx.config.flaw == Some(InjectedBug::AnswersAlone) { 0 } else { cx.config.replication_factor };
         let others = call.nodes.iter().take(copies).map(|node| node.peer()).filter(|&peer| peer != writer);
         let seen = seen.clone().unwrap_or_else(|| call.found.seen().clone());
         let again = std::mem::replace(&mut call.is_written, true);
@@ -152,7 +154,7 @@ impl Dht {
             Route::Changed(list) if is_owner && list.range.has(key) => {
                 let nodes = Nodes::from(&list.nodes[..]);
                 self.routes.learn(list);
-                if view(&nodes, cx.config.copies) != view(&call.nodes, cx.config.copies) {
+                if view(&nodes, cx.config.replication_factor) != view(&call.nodes, cx.config.replication_factor) {
                     return self.located(cx, ticket, nodes, true);
                 }
             }
@@ -175,7 +177,7 @@ impl Dht {
         call.complete_responses += usize::from(whole);
         debug_assert!(call.complete_responses <= call.answered.len(), "a replica counts once towards the read quorum");
         let needed = call.needed(cx.config);
-        let (in_flight, replicas) = (call.pending(), cx.config.copies.min(call.nodes.len()));
+        let (in_flight, replicas) = (call.pending(), cx.config.replication_factor.min(call.nodes.len()));
         if call.complete_responses >= needed || call.answered.len() >= replicas {
             self.finish_read(cx, ticket);
         } else if call.complete_responses + in_flight < needed && call.asked < replicas {
@@ -196,7 +198,7 @@ impl Dht {
         } else if block.is_some() || is_last {
             self.finish(cx, ticket, |_| Ok(Outcome::Block(Ok(block))));
         } else if in_flight == 0 {
-            let some = cx.config.copies;
+            let some = cx.config.replication_factor;
             self.read_more(cx, ticket, some);
         }
     }
@@ -225,7 +227,8 @@ impl Dht {
         }
         debug_assert_eq!(call.fingerprints.len(), call.answered.len(), "each response has its fingerprint");
         let right = fingerprint(call.key, &call.found);
-        let is_replica = |peer: PeerId| call.nodes.iter().take(cx.config.copies).any(|node| node.peer() == peer);
+        let is_replica =
+            |peer: PeerId| call.nodes.iter().take(cx.config.replication_factor).any(|node| node.peer() == peer);
         let stale = call
             .answered
             .iter()
@@ -276,8 +279,8 @@ impl Call {
     fn needed(&self, config: &Config) -> usize {
         let default = match self.stage {
             Stage::Writing if config.flaw == Some(InjectedBug::AnswersAlone) => 1,
-            Stage::Writing => config.write,
-            Stage::Locating | Stage::Reading => config.read,
+            Stage::Writing => config.write_quorum,
+            Stage::Locating | Stage::Reading => config.read_quorum,
         };
         let quorum = match (&self.operation, self.stage) {
             (Operation::GetBlock, _) => Some(1),
@@ -285,7 +288,7 @@ impl Call {
             (Operation::Write(..) | Operation::Sign { .. }, Stage::Reading) => None,
             _ => self.quorum,
         };
-        quorum.unwrap_or(default).clamp(1, config.copies).min(self.nodes.len().max(1))
+        quorum.unwrap_or(default).clamp(1, config.replication_factor).min(self.nodes.len().max(1))
     }
 
     /// Whether the read found nothing and no replica with complete data has responded. A write without a causal context

@@ -49,7 +49,7 @@ pub struct AllShared {
 
 impl From<Shared> for Sharing {
     fn from(shared: Shared) -> Self {
-        let Shared { root: hash, contents, of, here, length: bytes, from, is_complete, trouble } = shared;
+        let Shared { root: hash, contents, of, here, length: bytes, from, is_complete, error: trouble } = shared;
         Self { hash, contents, of, here, bytes, from, is_complete, trouble: trouble.map(String::from) }
     }
 }

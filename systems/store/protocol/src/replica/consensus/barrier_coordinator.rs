@@ -394,7 +394,7 @@ impl<A: Application> Replica<A> {
 
     /// Resends the stop request to members that have not stopped, and aborts a barrier that takes too long.
     pub(super) fn coordinator_tick(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let timeout = cx.config.council.timeout * 2;
+        let timeout = cx.config.consensus.timeout * 2;
         let Some(coordinator) = self.consensus.coordinator.as_deref_mut() else { return };
         let absent = match &coordinator.active {
             Some(active) if !active.is_proposed => {
@@ -428,7 +428,7 @@ impl<A: Application> Replica<A> {
     /// Requests a barrier to retire dead incarnations. Until the lengths of their streams are final, any update that
     /// depends on their lost updates stays blocked.
     pub(super) fn look_for_dead_incarnations(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let pause = cx.config.council.timeout * RETIRE_RETRY_TIMEOUTS;
+        let pause = cx.config.consensus.timeout * RETIRE_RETRY_TIMEOUTS;
         let is_over = |slot: Slot| match self.members.incarnation(slot.replica) {
             _ if slot == self.own_slot || self.members.ended.get(slot).is_some() => false,
             _ if slot.replica == cx.me || !self.members.replicas.members.contains(&slot.replica) => true,

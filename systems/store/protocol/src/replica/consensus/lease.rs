@@ -39,7 +39,7 @@ impl<A: Application> Replica<A> {
         }
         // Grant a lease only while no other primary can exist: a new primary must know when all leases expire.
         let heard_at = self.consensus.raft.majority_heard_at().filter(|_| self.consensus.coordinator.is_some());
-        let leads = heard_at.is_some_and(|heard_at| cx.now.since(heard_at) < cx.config.council.timeout);
+        let leads = heard_at.is_some_and(|heard_at| cx.now.since(heard_at) < cx.config.consensus.timeout);
         if leads && self.consensus.cursor.replicas.members.contains(&from) {
             self.consensus.last_heard.insert(from, cx.now);
             cx.send(from, Message::Alive { at, is_answer: true });

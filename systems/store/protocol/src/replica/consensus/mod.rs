@@ -101,7 +101,7 @@ impl<A: Application> Stacks<Raft<LogCommand<A>>> for Store<A> {
     const DISK_PREFIX: &'static str = PREFIX;
 
     fn config(config: &Config) -> &raft::Config {
-        &config.council
+        &config.consensus
     }
 
     fn message(inner: raft::Message<LogCommand<A>>) -> Message<A> {
@@ -125,7 +125,7 @@ impl<A: Application> ConsensusGroup<A> {
 
     /// Returns whether a member has sent a message within the last two election timeouts.
     fn is_responsive(&self, peer: PeerId, cx: &Context<'_, Store<A>>) -> bool {
-        self.last_heard.get(&peer).is_some_and(|&at| cx.now.since(at) < cx.config.council.timeout * 2)
+        self.last_heard.get(&peer).is_some_and(|&at| cx.now.since(at) < cx.config.consensus.timeout * 2)
     }
 }
 

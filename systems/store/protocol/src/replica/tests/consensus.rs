@@ -205,14 +205,14 @@ fn a_barrier_is_aborted_if_raft_refuses_its_result() {
     for (room, batch) in [(0, 1 << 20), (10, 6)] {
         let mut replicas = three(Ack::Fsync);
         make_primary(&mut replicas, 0);
-        let original = replicas[0].config.council.clone();
-        replicas[0].config.council.uncommitted_max = room;
-        replicas[0].config.council.batch_bytes = batch;
+        let original = replicas[0].config.consensus.clone();
+        replicas[0].config.consensus.uncommitted_max = room;
+        replicas[0].config.consensus.batch_bytes = batch;
         let both = calls(&Timestamp::new(), [update(id(1, 1), 103), query(id(2, 1))].map(immediate).to_vec());
         let refused = ask(&mut replicas, 0, both);
         assert_eq!(refused.len(), 2);
         assert!(refused.iter().all(|(reply, _)| reply.result == Err(Refusal::Overloaded)), "{refused:?}");
-        replicas[0].config.council = original;
+        replicas[0].config.consensus = original;
         gossip_round(&mut replicas);
         assert!(replicas.iter().all(|replica| !inner(replica).is_stopped()));
         let again = ask(&mut replicas, 0, ordered(Order::Immediate, update(id(1, 1), 103)));
@@ -224,10 +224,10 @@ fn a_barrier_is_aborted_if_raft_refuses_its_result() {
 fn the_caller_is_notified_if_raft_refuses_a_forced_update() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
-    replicas[0].config.council.uncommitted_max = 0;
+    replicas[0].config.consensus.uncommitted_max = 0;
     let refused = ask(&mut replicas, 0, ordered(Order::Forced, update(id(1, 1), 103)));
     assert_eq!(refused[0].0.result, Err(Refusal::Overloaded));
-    replicas[0].config.council.uncommitted_max = 10;
+    replicas[0].config.consensus.uncommitted_max = 10;
     let taken = ask(&mut replicas, 0, ordered(Order::Forced, update(id(1, 1), 103)));
     assert!(matches!(taken[0].0.result, Ok(Some(_))));
 }
@@ -236,9 +236,9 @@ fn the_caller_is_notified_if_raft_refuses_a_forced_update() {
 #[test]
 fn barriers_work_after_raft_refuses_the_first_proposal() {
     let mut replicas = three(Ack::Fsync);
-    replicas[0].config.council.uncommitted_max = 0;
+    replicas[0].config.consensus.uncommitted_max = 0;
     make_primary(&mut replicas, 0);
-    replicas[0].config.council.uncommitted_max = 10;
+    replicas[0].config.consensus.uncommitted_max = 10;
     gossip_round(&mut replicas);
     let answered = ask(&mut replicas, 0, ordered(Order::Immediate, update(id(1, 1), 103)));
     assert!(matches!(answered[0].0.result, Ok(Some(_))), "{answered:?}");
@@ -256,10 +256,10 @@ fn adding_a_replica_is_retried_after_a_refused_proposal() {
     assert!(!inner(&replicas[2]).is_member());
     request_join(&mut replicas, 2);
     assert_eq!(manage(&mut replicas, AdminCommand::Add(PeerId(3))), Ok(()));
-    replicas[0].config.council.uncommitted_max = 0;
+    replicas[0].config.consensus.uncommitted_max = 0;
     (0..3).for_each(|_| drop(gossip_round(&mut replicas)));
     assert_eq!(inner(&replicas[0]).status().members, [PeerId(1), PeerId(2)]);
-    replicas[0].config.council.uncommitted_max = 10;
+    replicas[0].config.consensus.uncommitted_max = 10;
     (0..3).for_each(|_| drop(gossip_round(&mut replicas)));
     assert_eq!(inner(&replicas[0]).status().members, [PeerId(1), PeerId(2), PeerId(3)]);
 }
