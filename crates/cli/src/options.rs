@@ -252,3 +252,10 @@ mod tests {
         }
     }
 }
+
+#[test]
+fn the_folder_of_experiments_is_found_in_each_form_and_place() {
+    assert_eq!(experiments_folder(&["mine", "--experiments=lab"]), "lab");
+    assert_eq!(experiments_folder(&["--experiments", "lab", "mine"]), "lab");
+    assert_eq!(experiments_folder(&["mine", "--experiments"]), "experiments");
+}
