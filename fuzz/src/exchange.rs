@@ -2,7 +2,7 @@
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Launch as _, PeerId, Seat, Wire};
-use rumormill_mesh::exchange::{Exchange, Letter, Message, Request, Topic};
+use rumormill_mesh::exchange::{Exchange, Message, Publication, Request, Topic};
 
 const PEERS: u32 = 3;
 
@@ -41,7 +41,7 @@ pub fn samples() -> Vec<Vec<u8>> {
         let effects = peers[place].timer(());
         deliver(&mut peers, place, effects, &mut samples);
     }
-    samples.push(encode(&Message::Taken(64)));
+    samples.push(encode(&Message::Ack(64)));
     samples.sort();
     samples.dedup();
     samples
@@ -65,11 +65,11 @@ fn deliver(
 }
 
 fn hear(pattern: &str) -> Request {
-    Request::Hear(Topic { network: 0, pattern: pattern.into() })
+    Request::Subscribe(Topic { network: 0, pattern: pattern.into() })
 }
 
 fn say(key: &str) -> Request {
-    Request::Say(Letter { network: 0, key: key.into(), body: b"GO".to_vec() })
+    Request::Publish(Publication { network: 0, key: key.into(), body: b"GO".to_vec() })
 }
 
 fn peer(number: u32) -> TestPeer<Exchange> {

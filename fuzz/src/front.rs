@@ -93,13 +93,14 @@ pub fn samples() -> Vec<Vec<u8>> {
         for result in results {
             let replies = vec![Reply { id: call.id, update, label: 0, result }];
             let replicas = Some(Replicas { version: 1, members: [2, 3].map(PeerId).to_vec() });
-            let ended = vec![RetiredIncarnation { slot: Slot { replica: PeerId(2), incarnation: 7 }, last: 3, nth: 1 }];
-            let replies = Replies { labels: vec![label.clone()], replies, time: 5, replicas, ended };
+            let retired =
+                vec![RetiredIncarnation { slot: Slot { replica: PeerId(2), incarnation: 7 }, last: 3, nth: 1 }];
+            let replies = Replies { labels: vec![label.clone()], replies, time: 5, replicas, retired };
             samples.push(encode(&Message::Replies(replies)));
         }
     }
     let roam = ClientMigration { client: 3, moves: 1, calls: 2, token: token.to_string() };
-    samples.push(encode(&Message::Roam(roam)));
+    samples.push(encode(&Message::ClientMigration(roam)));
     samples.push(encode(&Message::Arrived { client: 1, moves: 1 }));
     let disk = front.host.disk.borrow();
     let entries = disk.iter().filter_map(|((_, key), value)| {

@@ -48,7 +48,7 @@ pub fn overlay(bytes: &[u8]) {
     let mut router = node(1);
     for (from, number) in [(2, 1), (3, 2), (2, 3)] {
         let path = [PeerId(1)].into_iter().collect();
-        router.message(PeerId(from), Message::Parcel { of: (PeerId(from), number), path, bytes: bytes.to_vec() });
+        router.message(PeerId(from), Message::Packet { of: (PeerId(from), number), path, bytes: bytes.to_vec() });
         router.request(Request::Accept(StreamId { by: PeerId(from), number: 7 }));
     }
     let Ok(message) = Message::decode(bytes) else { return };
@@ -110,7 +110,7 @@ fn deliver(nodes: &mut [TestPeer<Router>], from: usize, effects: Vec<EffectOf<Ro
         for effect in effects {
             let Effect::Send { to, message } = effect else { continue };
             encodings.push(encode(&message));
-            if let Message::Parcel { bytes, .. } = &message {
+            if let Message::Packet { bytes, .. } = &message {
                 encodings.push(bytes.clone());
             }
             let (by, to) = (nodes[from].me, to.0 as usize - 1);

@@ -30,7 +30,7 @@ pub fn parts(bytes: &[u8]) {
     }
     let seen = state.digest();
     for watermark in [1 << 20, 1 << 27, u64::MAX] {
-        state.settle(watermark, &mut changed);
+        state.compact(watermark, &mut changed);
         assert_eq!(state.digest(), seen, "compaction must not change the visible state");
         assert_eq!(rebuilt(&state).digest(), seen);
     }
@@ -76,7 +76,7 @@ fn sample(seed: u64) -> Vec<u8> {
             }
         }
     }
-    state.settle(seed << 25, &mut changed);
+    state.compact(seed << 25, &mut changed);
     let (mut bytes, mut after) = (Vec::new(), None);
     while let Some(key) = state.next_part(after.as_deref()) {
         let value = state.part(&key).unwrap_or_default();

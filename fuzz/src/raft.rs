@@ -25,8 +25,8 @@ pub fn raft(bytes: &[u8]) {
         for from in [1, 2] {
             member.message(PeerId(from), message.clone());
         }
-        member.timer(Timer::Raft(raft::Timer::Patience));
-        member.timer(Timer::Raft(raft::Timer::Beat(1)));
+        member.timer(Timer::Raft(raft::Timer::ElectionTimeout));
+        member.timer(Timer::Raft(raft::Timer::HeartbeatTimeout(1)));
         // Check that the member can restart from the disk contents that it wrote.
         let seat = Seat { peerid: member.me.0 as u32, peers: PEERS };
         member.state = ReplicatedLog::peer(&member.config, seat);
@@ -49,7 +49,7 @@ pub fn samples() -> Vec<Vec<u8>> {
         for member in &mut members {
             member.now = member.now + Duration::from_secs(1);
         }
-        for (peerid, timer) in [(3, raft::Timer::Patience), (1, raft::Timer::Beat(1))] {
+        for (peerid, timer) in [(3, raft::Timer::ElectionTimeout), (1, raft::Timer::HeartbeatTimeout(1))] {
             let effects = member(&mut members, peerid, |member| member.timer(Timer::Raft(timer)));
             samples.extend(deliver(&mut members, peerid, effects));
         }
@@ -80,7 +80,7 @@ fn group() -> Option<Group> {
             (1..=PEERS).filter(|&other| other != peerid).map(|other| PeerId(other.into())).collect();
         let mut member = TestPeer::new(state, config, PeerId(peerid.into()), &others);
         member.start();
-        member.request(Request::Found);
+        member.request(Request::Bootstrap);
         member.now = member.now + Duration::from_secs(1);
         members.push(member);
     }
@@ -89,11 +89,11 @@ fn group() -> Option<Group> {
         let effects = member(members, peerid, |member: &mut TestPeer<ReplicatedLog>| member.timer(timer));
         samples.extend(deliver(members, peerid, effects));
     };
-    step(&mut members, 1, Timer::Raft(raft::Timer::Patience));
+    step(&mut members, 1, Timer::Raft(raft::Timer::ElectionTimeout));
     for _ in 0..4 {
         (1..=3).for_each(|peerid| step(&mut members, peerid, Timer::Create));
     }
-    step(&mut members, 1, Timer::Raft(raft::Timer::Beat(1)));
+    step(&mut members, 1, Timer::Raft(raft::Timer::HeartbeatTimeout(1)));
     Some((members, samples))
 }
 

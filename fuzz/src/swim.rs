@@ -26,7 +26,7 @@ pub fn swim(bytes: &[u8]) {
         for from in [2, 3, 9] {
             let effects = member.message(PeerId(from), message.clone());
             let is_new = |effect: &&EffectOf<Membership>| matches!(effect, Effect::Indicate(Indication::Joined { .. }));
-            assert!(effects.iter().filter(is_new).count() <= message.rumors.len() + 2, "{effects:?}");
+            assert!(effects.iter().filter(is_new).count() <= message.updates.len() + 2, "{effects:?}");
             timers.extend(effects.iter().filter_map(timer));
             member.now = member.now + Duration::from_secs(20);
         }
@@ -89,7 +89,7 @@ fn member(peer: u64, detector: Detector, others: &[u64]) -> Member {
     }
     for &other in others {
         let hello = rumormill_membership_protocol::Body::Join;
-        member.message(PeerId(other), Message { incarnation: Some(0), body: hello, rumors: Vec::new() });
+        member.message(PeerId(other), Message { incarnation: Some(0), body: hello, updates: Vec::new() });
     }
     member
 }

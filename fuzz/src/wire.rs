@@ -37,7 +37,7 @@ fn to_voter(bytes: &[u8]) {
     let mut voter = TestPeer::new(state, config, PeerId(1), &[PeerId(2), PeerId(3)]);
     voter.start();
     voter.message(PeerId(2), message);
-    voter.timer(rumormill_raft_protocol::election::Timer::Patience(1));
+    voter.timer(rumormill_raft_protocol::election::Timer::ElectionTimeout(1));
 }
 
 /// Returns the seed corpus: the messages that two correct flood peers exchange.

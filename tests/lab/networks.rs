@@ -35,7 +35,7 @@ impl Network for MockNetwork {
         NetworkInfo { name: "played", title: "A network that is played", facts, recorded_max: RECORDED_MAX }
     }
 
-    fn hear(self: Box<Self>, mut sink: NetworkSink) -> ListenFuture {
+    fn listen(self: Box<Self>, mut sink: NetworkSink) -> ListenFuture {
         Box::pin(async move {
             if self.0 == "nowhere" {
                 return Err("there is no way to nowhere".into());

@@ -66,7 +66,7 @@ fn check(history: &SessionHistory, further: impl Fn(&Relation<'_, '_>) -> Result
         let fits = patterns(&resolved.index).and_then(|()| further(&order(&resolved.index)?));
         fits.map_err(|_| ambiguous_reads::undecided(resolved.guessed))
     });
-    found.err().unwrap_or(Verdict::Holds { judged: checked })
+    found.err().unwrap_or(Verdict::Holds { checked })
 }
 
 /// Computes the causal order. Set reads imply further edges, which are added until a fixpoint is reached.

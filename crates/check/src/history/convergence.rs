@@ -32,7 +32,7 @@ pub fn convergence(history: &SessionHistory) -> Verdict {
                    digests, or read every key at the end";
         return Verdict::Undecided { why: why.into() };
     }
-    Verdict::Holds { judged: up.len() + reads.len() }
+    Verdict::Holds { checked: up.len() + reads.len() }
 }
 
 /// Returns the reads that were invoked in quiescence and returned before the next update.

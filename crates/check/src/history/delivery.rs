@@ -32,7 +32,7 @@ pub fn causal_delivery(history: &SessionHistory) -> Verdict {
         let why = "no replica's executed calls are known; record the calls that replicas execute".into();
         return Verdict::Undecided { why };
     }
-    check(history, &index, Needs::Everything).err().unwrap_or(Verdict::Holds { judged: checked })
+    check(history, &index, Needs::Everything).err().unwrap_or(Verdict::Holds { checked })
 }
 
 /// Searches for an update that a replica executed before one of its dependencies.

@@ -27,7 +27,7 @@ pub fn exactly_once(history: &SessionHistory) -> Verdict {
     let replicas = history.replicas.iter().try_fold(0, |sum, replica| Ok(sum + executed_once(replica, &calls)?));
     let found = replicas.and_then(|checked| Ok(checked + check_reads(&operations, history.quiet)?));
     match found {
-        Ok(checked) => Verdict::Holds { judged: checked },
+        Ok(checked) => Verdict::Holds { checked },
         Err(violated) => violated,
     }
 }
@@ -55,7 +55,7 @@ pub fn nothing_lost(history: &SessionHistory) -> Verdict {
             return Verdict::violated("Lost", text, &[lost]);
         }
     }
-    Verdict::Holds { judged: updates.len() * up.len() }
+    Verdict::Holds { checked: updates.len() * up.len() }
 }
 
 impl Replica {

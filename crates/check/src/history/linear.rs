@@ -61,7 +61,7 @@ pub fn linearizability_of<M: Model>(model: &M, operations: &[Timed<M::Operation>
         }
     }
     match undecided {
-        None => Verdict::Holds { judged: operations.len() },
+        None => Verdict::Holds { checked: operations.len() },
         Some((name, count)) => {
             let of = name.map_or_else(String::new, |name| format!(" of {name}"));
             let why = format!(
@@ -123,7 +123,7 @@ fn of_keys(operations: &[&Operation]) -> Verdict {
         }
     }
     match linearizability_of(&Keys, &hard) {
-        Verdict::Holds { judged: searched } => Verdict::Holds { judged: checked + searched },
+        Verdict::Holds { checked: searched } => Verdict::Holds { checked: checked + searched },
         other => other,
     }
 }

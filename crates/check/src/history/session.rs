@@ -61,7 +61,7 @@ fn check(history: &SessionHistory, guarantee: Guarantee) -> Verdict {
         Err(malformed) => return malformed.into(),
     };
     let found = guarantee.certain(history, &index).and_then(|()| guarantee.probable(&index));
-    found.err().unwrap_or(Verdict::Holds { judged: index.len() })
+    found.err().unwrap_or(Verdict::Holds { checked: index.len() })
 }
 
 impl Guarantee {

@@ -32,7 +32,7 @@ pub fn one_order(history: &SessionHistory) -> Verdict {
         return Verdict::Undecided { why: why.into() };
     }
     let found = sequence.is_causal(&index).and_then(|()| sequence.is_by_version());
-    found.err().unwrap_or(Verdict::Holds { judged: checked })
+    found.err().unwrap_or(Verdict::Holds { checked })
 }
 
 /// The part of the total order of forced updates that has been reconstructed so far.

@@ -16,8 +16,7 @@ pub enum Verdict {
     /// The guarantee holds.
     Holds {
         /// The number of operations or replica executions checked. If zero, the guarantee holds vacuously.
-        #[doc(alias = "checked")]
-        judged: usize,
+        checked: usize,
     },
     /// The guarantee is violated.
     Violated(Witness),
@@ -116,7 +115,7 @@ impl From<Malformed> for Verdict {
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Holds { judged } => write!(f, "holds ({judged} checked)"),
+            Self::Holds { checked } => write!(f, "holds ({checked} checked)"),
             Self::Violated(witness) => write!(f, "violated: {witness}"),
             Self::Undecided { why } => write!(f, "{UNDECIDED}{why}"),
         }

@@ -123,7 +123,7 @@ impl Sink for NetworkSink {
 
 async fn follow(network: Box<dyn Network>, external: ExternalRun, stopped: &Notify) {
     let sink = NetworkSink::new(external);
-    let mut listening = network.hear(sink.clone());
+    let mut listening = network.listen(sink.clone());
     let mut tick = tokio::time::interval(TICK);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (outcome, error) = loop {

@@ -18,7 +18,7 @@ pub use live_run::{JoinError, NetworkSink};
 
 /// Resolves a user's join request to an external network.
 pub trait Networks: Send + Sync {
-    /// Parses a network's address and key. Nothing connects until the lab [listens](Network::hear).
+    /// Parses a network's address and key. Nothing connects until the lab [listens](Network::listen).
     ///
     /// # Errors
     /// Returns all validation errors, each with the name of the offending field.
@@ -31,8 +31,7 @@ pub trait Network: Send {
     fn about(&self) -> NetworkInfo;
 
     /// Listens to the network and sends its events to `sink`, until the future is dropped.
-    #[doc(alias = "listen")]
-    fn hear(self: Box<Self>, sink: NetworkSink) -> ListenFuture;
+    fn listen(self: Box<Self>, sink: NetworkSink) -> ListenFuture;
 }
 
 /// The default size limit of a network's recording, in bytes.

@@ -5,7 +5,7 @@
 //! disconnected, as with AMQP's exclusive queues.
 //!
 //! Link buffers are bounded, so the protocol has flow control: subscribers acknowledge messages, and a publisher waits
-//! once its window is full. See [`Indication::Through`].
+//! once its window is full. See [`Indication::Acknowledged`].
 //!
 //! **Bounds.** Peers: [`PEERS_MAX`]. Topics per peer: [`TOPICS_MAX`]. Bytes per message: [`BODY_MAX`]. Messages in
 //! flight: [`WINDOW`], which the layer above must respect.
@@ -75,17 +75,14 @@ pub enum Message {
     /// A list of other peers that the sender knows.
     Others(Vec<PeerId>),
     /// Publish: a message for the subscribers of its routing key, with the sender's sequence number.
-    #[doc(alias = "Publish")]
-    Said(u64, Letter),
+    Publish(u64, Publication),
     /// Cumulative acknowledgement: the sender has received all messages addressed to it, up to this sequence number.
-    #[doc(alias = "Ack")]
-    Taken(u64),
+    Ack(u64),
 }
 
 /// A published message with its network and routing key.
-#[doc(alias = "Publication")]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Letter {
+pub struct Publication {
     /// The network.
     pub network: u8,
     /// The routing key: words separated by dots.
@@ -99,31 +96,26 @@ pub struct Letter {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
     /// Subscribe to a topic.
-    #[doc(alias = "Subscribe")]
-    Hear(Topic),
+    Subscribe(Topic),
     /// Unsubscribe from a topic.
-    #[doc(alias = "Unsubscribe")]
-    Ignore(Topic),
+    Unsubscribe(Topic),
     /// Publish a message.
-    #[doc(alias = "Publish")]
-    Say(Letter),
+    Publish(Publication),
 }
 
 /// An event that a peer reports to the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication {
     /// Delivery of a published message, possibly this peer's own.
-    #[doc(alias = "Deliver")]
-    Heard {
+    Deliver {
         /// The publisher.
         from: PeerId,
         /// The message.
-        letter: Letter,
+        publication: Publication,
     },
     /// All subscribers have acknowledged this peer's messages up to this sequence number. Publishing more than
     /// [`WINDOW`] messages past it could overflow link buffers.
-    #[doc(alias = "Acknowledged")]
-    Through(u64),
+    Acknowledged(u64),
     /// The updated count of other peers that have confirmed this peer's subscriptions.
     Others(usize),
     /// A peer sent a message that violates the protocol.
@@ -169,7 +161,7 @@ pub struct Exchange {
     /// The number of peers that have confirmed our subscriptions, as last reported to the layer above.
     #[serde(rename = "told")]
     reported_peers: usize,
-    /// Number of messages published. `acked_through` is the last value reported in `Indication::Through`.
+    /// Number of messages published. `acked_through` is the last value reported in `Indication::Acknowledged`.
     #[serde(rename = "said")]
     published: u64,
     #[serde(rename = "through")]
@@ -276,32 +268,32 @@ impl Exchange {
         let acked_through = first.map_or(self.published, |first| first - 1);
         if acked_through >= self.acked_through + ACK_EVERY {
             self.acked_through = acked_through;
-            cx.indicate(Indication::Through(acked_through));
+            cx.indicate(Indication::Acknowledged(acked_through));
         }
     }
 
     /// Delivers a message to the layer above, and sends an acknowledgement every `ACK_EVERY` messages.
-    fn deliver(&mut self, cx: &mut Context<'_, Self>, from: PeerId, number: u64, letter: Letter) {
+    fn deliver(&mut self, cx: &mut Context<'_, Self>, from: PeerId, number: u64, publication: Publication) {
         if let Some(known) = self.peers.get_mut(&from) {
             (known.unacked, known.last) = (known.unacked + 1, number);
             if known.unacked >= ACK_EVERY {
                 known.unacked = 0;
-                cx.send(from, Message::Taken(number));
+                cx.send(from, Message::Ack(number));
             }
         }
-        cx.indicate(Indication::Heard { from, letter });
+        cx.indicate(Indication::Deliver { from, publication });
     }
 
     /// Flushes delayed acknowledgements, without which a publisher's last few messages would stay in flight forever.
     fn acknowledge_all(&mut self, cx: &mut Context<'_, Self>) {
         for (peer, known) in self.peers.iter_mut().filter(|(_, known)| known.unacked > 0) {
             known.unacked = 0;
-            cx.send(*peer, Message::Taken(known.last));
+            cx.send(*peer, Message::Ack(known.last));
         }
     }
 
-    fn publish(&mut self, cx: &mut Context<'_, Self>, letter: Letter) {
-        let route = (letter.network, letter.key);
+    fn publish(&mut self, cx: &mut Context<'_, Self>, publication: Publication) {
+        let route = (publication.network, publication.key);
         if !self.routes.contains_key(&route) {
             let (network, key) = (route.0, &route.1);
             let is_subscribed = |topics: &[Topic]| {
@@ -315,15 +307,15 @@ impl Exchange {
             self.routes.insert(route.clone(), subscribers);
         }
         let subscribers = self.routes.get(&route).map_or(&[][..], Vec::as_slice);
-        let letter = Letter { network: route.0, key: route.1, body: letter.body };
+        let publication = Publication { network: route.0, key: route.1, body: publication.body };
         // `repeat_n` moves the message to the last subscriber, usually the only one, without a copy.
-        for (&peer, letter) in subscribers.iter().zip(repeat_n(letter, subscribers.len())) {
+        for (&peer, publication) in subscribers.iter().zip(repeat_n(publication, subscribers.len())) {
             match self.peers.get_mut(&peer) {
                 Some(known) => {
                     known.in_flight.push_back(self.published);
-                    cx.send(peer, Message::Said(self.published, letter));
+                    cx.send(peer, Message::Publish(self.published, publication));
                 }
-                None => cx.indicate(Indication::Heard { from: peer, letter }),
+                None => cx.indicate(Indication::Deliver { from: peer, publication }),
             }
         }
     }
@@ -338,13 +330,13 @@ impl Message {
                 Some("a pattern that is too long")
             }
             Self::Others(others) if others.len() > PEERS_MAX => Some("too many peers"),
-            Self::Said(_, letter) if !letter.is_sound() => Some("a message that is too long"),
+            Self::Publish(_, publication) if !publication.is_sound() => Some("a message that is too long"),
             _ => None,
         }
     }
 }
 
-impl Letter {
+impl Publication {
     /// Returns whether the key and the body are within their size limits.
     #[must_use]
     pub fn is_sound(&self) -> bool {
@@ -359,8 +351,8 @@ impl Wire for Message {
         match self {
             Self::Hello { .. } => "hello",
             Self::Others(_) => "peer_list",
-            Self::Said(..) => "publish",
-            Self::Taken(_) => "publish_ack",
+            Self::Publish(..) => "publish",
+            Self::Ack(_) => "publish_ack",
         }
     }
 
@@ -394,11 +386,11 @@ impl Launch for Exchange {
         let (word, rest) = text.trim().split_once(' ')?;
         let topic = || Topic { network: 0, pattern: rest.into() };
         match word {
-            "subscribe" | "hear" => Some(Request::Hear(topic())),
-            "unsubscribe" | "ignore" => Some(Request::Ignore(topic())),
+            "subscribe" | "hear" => Some(Request::Subscribe(topic())),
+            "unsubscribe" | "ignore" => Some(Request::Unsubscribe(topic())),
             "publish" | "say" => {
                 let (key, body) = rest.split_once(' ').unwrap_or((rest, ""));
-                Some(Request::Say(Letter { network: 0, key: key.into(), body: body.into() }))
+                Some(Request::Publish(Publication { network: 0, key: key.into(), body: body.into() }))
             }
             _ => None,
         }
@@ -437,8 +429,8 @@ impl Protocol for Exchange {
                     }
                 }
             }
-            Message::Said(number, letter) => self.deliver(cx, from, number, letter),
-            Message::Taken(number) => {
+            Message::Publish(number, publication) => self.deliver(cx, from, number, publication),
+            Message::Ack(number) => {
                 if let Some(known) = self.peers.get_mut(&from) {
                     let acked = known.in_flight.partition_point(|sent| *sent <= number);
                     known.in_flight.drain(..acked);
@@ -467,21 +459,21 @@ impl Protocol for Exchange {
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request) {
         match request {
-            Request::Hear(topic) => {
+            Request::Subscribe(topic) => {
                 let is_sound = topic.pattern.len() <= KEY_MAX && self.topics.len() < TOPICS_MAX;
                 if is_sound && !self.topics.contains(&topic) {
                     self.topics.push(topic);
                     self.changed(cx);
                 }
             }
-            Request::Ignore(topic) => {
+            Request::Unsubscribe(topic) => {
                 self.topics.retain(|known| *known != topic);
                 self.changed(cx);
             }
-            Request::Say(letter) => {
+            Request::Publish(publication) => {
                 self.published += 1;
-                if letter.is_sound() {
-                    self.publish(cx, letter);
+                if publication.is_sound() {
+                    self.publish(cx, publication);
                 }
                 self.report_acknowledged(cx);
             }

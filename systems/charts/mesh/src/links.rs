@@ -15,7 +15,7 @@ use rumormill_net::{Contact, Indications, Member, NodeError, NodeHandle, NodeSet
 use tokio::sync::{mpsc, watch};
 
 use crate::Network;
-use crate::exchange::{Exchange, Indication, Letter, Request, Topic, WINDOW};
+use crate::exchange::{Exchange, Indication, Publication, Request, Topic, WINDOW};
 
 /// The protocol's name in the handshake, with the version of its wire format.
 const PROTOCOL: &str = "mesh 3";
@@ -94,8 +94,8 @@ impl Links {
         if self.0.through.clone().wait_for(|through| number <= through + WINDOW).await.is_err() {
             return false;
         }
-        let letter = Letter { network: network as u8, key, body };
-        self.0.net.request(Request::Say(letter)).await.is_ok()
+        let publication = Publication { network: network as u8, key, body };
+        self.0.net.request(Request::Publish(publication)).await.is_ok()
     }
 
     /// Subscribes to a routing key pattern. Dropping the returned handle unsubscribes.
@@ -110,7 +110,7 @@ impl Links {
             number
         };
         // If the transport has stopped, the request fails and the subscription receives nothing.
-        let _ = self.0.net.request(Request::Hear(topic)).await;
+        let _ = self.0.net.request(Request::Subscribe(topic)).await;
         Subscription { links: self.clone(), number, incoming }
     }
 }
@@ -134,7 +134,7 @@ impl Drop for Subscription {
         let Some((topic, _)) = subscriptions.all.remove(&self.number) else { return };
         if subscriptions.all.values().all(|(other, _)| *other != topic) {
             // If the request queue is full, the topic stays subscribed and its messages are discarded.
-            let _ = self.links.0.net.try_request(Request::Ignore(topic));
+            let _ = self.links.0.net.try_request(Request::Unsubscribe(topic));
         }
     }
 }
@@ -148,10 +148,11 @@ async fn dispatch(
 ) {
     while let Some(indication) = indications.recv().await {
         match indication {
-            Indication::Heard { letter, .. } => {
+            Indication::Deliver { publication, .. } => {
                 let Some(links) = links.upgrade() else { return };
-                let is_for =
-                    |topic: &Topic| topic.network == letter.network && topic_matches(&topic.pattern, &letter.key);
+                let is_for = |topic: &Topic| {
+                    topic.network == publication.network && topic_matches(&topic.pattern, &publication.key)
+                };
                 let subscriptions: Vec<_> = links
                     .subscriptions()
                     .all
@@ -160,14 +161,14 @@ async fn dispatch(
                     .map(|(_, sender)| sender.clone())
                     .collect();
                 drop(links);
-                let body = Bytes::from(letter.body);
+                let body = Bytes::from(publication.body);
                 for subscription in subscriptions {
                     // Sending fails only if the subscription was dropped meanwhile.
-                    let _ = subscription.send((letter.key.clone(), body.clone())).await;
+                    let _ = subscription.send((publication.key.clone(), body.clone())).await;
                 }
             }
             Indication::Others(count) => _ = others.send_replace(count),
-            Indication::Through(count) => _ = all.send_replace(count),
+            Indication::Acknowledged(count) => _ = all.send_replace(count),
             Indication::Misbehaved { peer, why } => tracing::warn!(%peer, why, "a peer misbehaved"),
         }
     }

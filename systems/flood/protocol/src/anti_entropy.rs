@@ -27,8 +27,7 @@ pub struct Summary {
     /// The last author covered. If an author in the range has no bucket, the peer has none of its messages.
     pub high: PeerId,
     /// Digest buckets, one per author, in ascending order of author.
-    #[doc(alias = "buckets")]
-    pub shelves: Vec<DigestBucket>,
+    pub buckets: Vec<DigestBucket>,
     /// Whether the receiver should respond with its own summary if it lacks a message.
     pub answer: bool,
 }
@@ -61,19 +60,19 @@ impl Summary {
 
     fn of_range(held: &Held, low: PeerId, high: PeerId, answer: bool) -> Self {
         let mut room = AHEAD_MAX;
-        let shelves = within(held, low, high).iter().take(BUCKETS_MAX).map(|author| {
+        let buckets = within(held, low, high).iter().take(BUCKETS_MAX).map(|author| {
             let ahead: Vec<u32> = author.ahead.iter().flat_map(|ahead| ahead.iter().copied()).take(room).collect();
             room -= ahead.len();
             DigestBucket { author: author.author, prefix: author.prefix, ahead }
         });
-        Self { low, high, shelves: shelves.collect(), answer }
+        Self { low, high, buckets: buckets.collect(), answer }
     }
 
     /// Returns whether the buckets are sorted and within the range, as those of a correct peer are.
     fn is_well_formed(&self) -> bool {
-        let ordered = self.shelves.windows(2).all(|pair| pair[0].author < pair[1].author);
-        let in_range = self.shelves.iter().all(|bucket| (self.low..=self.high).contains(&bucket.author));
-        let ahead = self.shelves.iter().all(|bucket| {
+        let ordered = self.buckets.windows(2).all(|pair| pair[0].author < pair[1].author);
+        let in_range = self.buckets.iter().all(|bucket| (self.low..=self.high).contains(&bucket.author));
+        let ahead = self.buckets.iter().all(|bucket| {
             bucket.ahead.first().is_none_or(|&first| first > bucket.prefix)
                 && bucket.ahead.windows(2).all(|pair| pair[0] < pair[1])
         });
@@ -81,8 +80,8 @@ impl Summary {
     }
 
     fn bucket(&self, author: PeerId) -> Option<&DigestBucket> {
-        let index = self.shelves.binary_search_by_key(&author, |bucket| bucket.author).ok()?;
-        self.shelves.get(index)
+        let index = self.buckets.binary_search_by_key(&author, |bucket| bucket.author).ok()?;
+        self.buckets.get(index)
     }
 }
 
@@ -124,7 +123,7 @@ impl Flood {
 
     /// Returns whether `theirs` includes a message that this peer lacks.
     fn lacks(&self, theirs: &Summary) -> bool {
-        theirs.shelves.iter().any(|bucket| {
+        theirs.buckets.iter().any(|bucket| {
             let held = |number| self.held.contains(ItemId { author: bucket.author, number });
             self.held.prefix(bucket.author) < bucket.prefix || bucket.ahead.iter().any(|&number| !held(number))
         })

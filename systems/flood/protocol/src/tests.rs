@@ -125,7 +125,7 @@ fn invalid_sequence_numbers_and_summaries_are_reported() {
     }
     let bucket = |author| DigestBucket { author: PeerId(author), prefix: 1, ahead: vec![] };
     let (low, high) = (PeerId(0), PeerId(u64::MAX));
-    let summary = Summary { low, high, shelves: vec![bucket(2), bucket(1)], answer: true };
+    let summary = Summary { low, high, buckets: vec![bucket(2), bucket(1)], answer: true };
     let effects = member.message(PeerId(2), Message::Compare(Arc::new(summary)));
     assert!(matches!(effects.as_slice(), [Effect::Indicate(Indication::Misbehaved { .. })]));
 }

@@ -209,8 +209,8 @@ impl Protocol for Membership {
             self.handle_update(cx, from, MembershipUpdate::new(from, MemberState::alive(incarnation)));
         }
         match message.body {
-            Body::State { .. } => self.handle_state_update(cx, from, message.rumors),
-            _ => message.rumors.into_iter().for_each(|update| self.handle_update(cx, from, update)),
+            Body::State { .. } => self.handle_state_update(cx, from, message.updates),
+            _ => message.updates.into_iter().for_each(|update| self.handle_update(cx, from, update)),
         }
         match message.body {
             Body::Ping { number } => self.send(cx, from, Body::Ack { number, of: cx.me }),
@@ -309,13 +309,13 @@ impl Membership {
 
     /// Sends a message with piggybacked updates.
     fn send(&mut self, cx: Cx<'_, '_>, to: PeerId, body: Body) {
-        let rumors = self.piggyback(cx, to);
-        self.send_with(cx, to, body, rumors);
+        let updates = self.piggyback(cx, to);
+        self.send_with(cx, to, body, updates);
     }
 
-    fn send_with(&self, cx: Cx<'_, '_>, to: PeerId, body: Body, rumors: Vec<MembershipUpdate>) {
+    fn send_with(&self, cx: Cx<'_, '_>, to: PeerId, body: Body, updates: Vec<MembershipUpdate>) {
         let incarnation = self.is_active().then_some(self.incarnation);
-        cx.send(to, Message { incarnation, body, rumors });
+        cx.send(to, Message { incarnation, body, updates });
     }
 
     /// Returns the next ping's sequence number, which wraps around.

@@ -45,8 +45,7 @@ pub struct Message {
     /// The message's kind and its fields.
     pub body: Body,
     /// Membership updates piggybacked on the message. In a [`Body::State`], the sender's membership table.
-    #[doc(alias = "updates")]
-    pub rumors: Vec<MembershipUpdate>,
+    pub updates: Vec<MembershipUpdate>,
 }
 
 /// The kind of a message, with its fields.
@@ -96,10 +95,10 @@ impl Message {
     /// Checks that a correct member could have sent this message.
     pub(super) fn validate(&self) -> Result<(), &'static str> {
         let most = if matches!(self.body, Body::State { .. }) { PAGE_MAX } else { PIGGYBACK_MAX };
-        if self.rumors.len() > most {
+        if self.updates.len() > most {
             return Err("too many updates in one message");
         }
-        if self.rumors.iter().any(|update| update.by == Some(update.peer)) {
+        if self.updates.iter().any(|update| update.by == Some(update.peer)) {
             return Err("a member that suspects itself");
         }
         Ok(())
@@ -128,7 +127,7 @@ impl Wire for Message {
             Body::Ack { of: peer, .. } | Body::PingReq { target: peer, .. } => visit(peer),
             _ => {}
         }
-        for update in &self.rumors {
+        for update in &self.updates {
             visit(update.peer);
             update.by.into_iter().for_each(&mut *visit);
         }

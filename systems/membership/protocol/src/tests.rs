@@ -22,7 +22,7 @@ fn member(others: &[u64], config: Config) -> TestMember {
     if let Some(&first) = others.first() {
         peer.message(
             PeerId(first),
-            Message { incarnation: Some(0), body: Body::State { wants: false }, rumors: state },
+            Message { incarnation: Some(0), body: Body::State { wants: false }, updates: state },
         );
     }
     assert_eq!((peer.state.stage(), peer.state.count()), (Stage::Inside, others.len()));
@@ -46,12 +46,12 @@ fn suspect(peer: u64, incarnation: u32, by: u64) -> MembershipUpdate {
     MembershipUpdate::suspect(PeerId(peer), incarnation, PeerId(by))
 }
 
-fn gossip(rumors: &[MembershipUpdate]) -> Message {
-    Message { incarnation: Some(0), body: Body::Gossip, rumors: rumors.to_vec() }
+fn gossip(updates: &[MembershipUpdate]) -> Message {
+    Message { incarnation: Some(0), body: Body::Gossip, updates: updates.to_vec() }
 }
 
 fn plain_message(body: Body) -> Message {
-    Message { incarnation: Some(0), body, rumors: Vec::new() }
+    Message { incarnation: Some(0), body, updates: Vec::new() }
 }
 
 fn sent(effects: &[EffectOf<Membership>]) -> Vec<(u64, Message)> {

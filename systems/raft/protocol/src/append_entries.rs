@@ -6,7 +6,7 @@ use super::message::{Body, Command, Entry, Member, Payload, is_valid_configurati
 use super::request::Indication;
 use super::{InjectedBug, Raft, Role};
 
-/// An AppendEntries request: the fields of [`Body::Append`].
+/// An AppendEntries request: the fields of [`Body::AppendEntries`].
 pub(super) struct AppendEntries<C> {
     pub round: u64,
     pub prev_index: u64,
@@ -51,7 +51,7 @@ impl<C: Command> Raft<C> {
         let AppendEntries { round, prev_index, .. } = append;
         if term < self.vote.term {
             // The sender is a stale leader. Any response carries the current term, which makes it step down.
-            return self.send(cx, leader.peer, Body::Missing { round, prev_index, hint_index: 0, hint_term: 0 });
+            return self.send(cx, leader.peer, Body::AppendRejected { round, prev_index, hint_index: 0, hint_term: 0 });
         }
         let is_second = self.role() == Role::Leader || self.leader.is_some_and(|known| known != leader);
         if let Some(why) =
@@ -79,7 +79,7 @@ impl<C: Command> Raft<C> {
                 cx,
                 if cx.config.has(InjectedBug::CommitsUncheckedEntries) { commit } else { commit.min(end) },
             );
-            self.send(cx, leader.peer, Body::Appended { round, index: end });
+            self.send(cx, leader.peer, Body::AppendAccepted { round, index: end });
             self.follow(cx, Some(leader));
         } else {
             cx.indicate(Indication::Misbehaved {
@@ -96,7 +96,7 @@ impl<C: Command> Raft<C> {
         // Committed entries always match, so the hint need not go below the commit index.
         let hint_index = before.max(self.commit);
         let hint_term = self.log.term_at(hint_index).unwrap_or(0);
-        self.send(cx, leader, Body::Missing { round, prev_index, hint_index, hint_term });
+        self.send(cx, leader, Body::AppendRejected { round, prev_index, hint_index, hint_term });
     }
 
     /// Stores the leader's entries, truncating conflicting ones. Returns false if that would replace a committed entry.

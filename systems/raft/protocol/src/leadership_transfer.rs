@@ -30,7 +30,7 @@ impl<C: Command> Raft<C> {
         if let Some(member) = lead.transfer_target.filter(is_ready) {
             (lead.transfer_target, lead.handed_over) = (None, true);
             cx.note(format_args!("transfers leadership to {member}"));
-            self.send(cx, member.peer, Body::TakeOver);
+            self.send(cx, member.peer, Body::TimeoutNow);
         }
     }
 }

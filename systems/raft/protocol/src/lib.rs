@@ -122,24 +122,12 @@ pub enum Role {
 }
 
 /// Raft's timers.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
     /// Checks whether the election timeout has expired. Exactly one such timer is pending at all times.
-    #[doc(alias = "ElectionTimeout")]
-    Patience,
+    ElectionTimeout,
     /// Heartbeat timer, tagged with the leader's term.
-    #[doc(alias = "Heartbeat")]
-    Beat(u64),
-}
-
-/// Prints conventional timer names instead of the variant names, because this output appears in traces.
-impl std::fmt::Debug for Timer {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Patience => f.write_str("ElectionTimeout"),
-            Self::Beat(term) => f.debug_tuple("HeartbeatTimeout").field(term).finish(),
-        }
-    }
+    HeartbeatTimeout(u64),
 }
 
 impl Role {
@@ -215,44 +203,46 @@ impl<C: Command> Protocol for Raft<C> {
             return;
         }
         if self.is_disruptive(cx, &body) {
-            let beforehand = matches!(body, Body::Ask { beforehand: true, .. });
-            return self.send(cx, from, Body::Vote { beforehand, granted: false });
+            let is_pre_vote = matches!(body, Body::RequestVote { is_pre_vote: true, .. });
+            return self.send(cx, from, Body::RequestVoteResponse { is_pre_vote, granted: false });
         }
         if term > self.vote.term {
             self.begin_term(cx, term, None);
             self.follow(cx, None);
         }
         match body {
-            Body::Hello => self.on_join_request(cx, sender),
-            Body::Ask { beforehand, last_index, last_term, .. } => {
-                self.on_request_vote(cx, sender, term, beforehand, (last_term, last_index));
+            Body::JoinRequest => self.on_join_request(cx, sender),
+            Body::RequestVote { is_pre_vote, last_index, last_term, .. } => {
+                self.on_request_vote(cx, sender, term, is_pre_vote, (last_term, last_index));
             }
-            Body::Vote { beforehand, granted } => self.count_vote(cx, sender, term, beforehand, granted),
-            Body::Append { round, prev_index, prev_term, commit, entries } => {
+            Body::RequestVoteResponse { is_pre_vote, granted } => {
+                self.count_vote(cx, sender, term, is_pre_vote, granted)
+            }
+            Body::AppendEntries { round, prev_index, prev_term, commit, entries } => {
                 let append = append_entries::AppendEntries { round, prev_index, prev_term, commit, entries };
                 self.on_append_entries(cx, sender, term, append);
             }
-            Body::Appended { round, index } => self.on_append_accepted(cx, sender, term, round, index),
-            Body::Missing { round, prev_index, hint_index, hint_term } => {
+            Body::AppendAccepted { round, index } => self.on_append_accepted(cx, sender, term, round, index),
+            Body::AppendRejected { round, prev_index, hint_index, hint_term } => {
                 self.on_append_rejected(cx, sender, term, round, prev_index, (hint_index, hint_term));
             }
-            Body::TakeOver => self.on_timeout_now(cx, sender, term),
+            Body::TimeoutNow => self.on_timeout_now(cx, sender, term),
         }
     }
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match timer {
-            Timer::Patience => {
+            Timer::ElectionTimeout => {
                 self.guard_tick(cx);
                 if cx.now >= self.deadline {
                     self.on_election_timeout(cx);
                 }
                 // Cap the delay at the maximum election timeout, in case the clock was set back.
                 let rest = self.deadline.since(cx.now).min(cx.config.timeout * 2);
-                cx.set_timer(rest.max(Duration::from_millis(1)), Timer::Patience);
+                cx.set_timer(rest.max(Duration::from_millis(1)), Timer::ElectionTimeout);
             }
-            Timer::Beat(term) if term == self.vote.term => self.heartbeat(cx),
-            Timer::Beat(_) => {}
+            Timer::HeartbeatTimeout(term) if term == self.vote.term => self.heartbeat(cx),
+            Timer::HeartbeatTimeout(_) => {}
         }
     }
 
@@ -401,7 +391,7 @@ impl<C: Command> Raft<C> {
         cx.enter(self.role().name());
         self.heard_at = cx.now;
         self.reset_election_timeout(cx);
-        cx.set_timer(self.election_timeout, Timer::Patience);
+        cx.set_timer(self.election_timeout, Timer::ElectionTimeout);
     }
 
     /// Picks and persists a new incarnation, on first boot or after disk loss.

@@ -99,34 +99,27 @@ pub struct Message<C> {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Body<C> {
     /// Join request: the sender is not a member and asks to become one.
-    #[doc(alias = "JoinRequest")]
-    Hello,
+    JoinRequest,
     /// RequestVote for the message's term. A PreVote probes for `term + 1` without incrementing the term.
-    #[doc(alias = "RequestVote")]
-    Ask {
+    RequestVote {
         /// PreVote: the sender only asks whether it would get the vote (Ongaro's dissertation, section 9.6).
-        #[doc(alias = "PreVote")]
-        beforehand: bool,
+        is_pre_vote: bool,
         /// Leadership transfer: the leader asked the sender to campaign, so voters do not reject it as disruptive.
-        #[doc(alias = "leadership_transfer")]
-        handed_over: bool,
+        is_transfer: bool,
         /// The index of the candidate's last log entry.
         last_index: u64,
         /// The term of that entry.
         last_term: u64,
     },
     /// RequestVote response.
-    #[doc(alias = "RequestVoteResponse")]
-    Vote {
+    RequestVoteResponse {
         /// Whether this is a PreVote response.
-        #[doc(alias = "PreVote")]
-        beforehand: bool,
+        is_pre_vote: bool,
         /// Whether the vote is granted.
         granted: bool,
     },
     /// AppendEntries from the leader of the message's term. A heartbeat carries no entries.
-    #[doc(alias = "AppendEntries")]
-    Append {
+    AppendEntries {
         /// The leader's heartbeat round, which the response echoes.
         round: u64,
         /// The index of the entry that precedes `entries`.
@@ -139,16 +132,14 @@ pub enum Body<C> {
         entries: Vec<Entry<C>>,
     },
     /// AppendEntries response, success: the sender's log matches the leader's up to `index`.
-    #[doc(alias = "AppendEntriesResponse")]
-    Appended {
+    AppendAccepted {
         /// The heartbeat round of the request.
         round: u64,
         /// The match index.
         index: u64,
     },
     /// AppendEntries response, rejection: the sender has a different entry, or none, at `prev_index`.
-    #[doc(alias = "AppendEntriesResponse")]
-    Missing {
+    AppendRejected {
         /// The heartbeat round of the request.
         round: u64,
         /// The `prev_index` of the request.
@@ -159,8 +150,7 @@ pub enum Body<C> {
         hint_term: u64,
     },
     /// TimeoutNow: the leader transfers leadership to the receiver.
-    #[doc(alias = "TimeoutNow")]
-    TakeOver,
+    TimeoutNow,
 }
 
 /// Uses the RPC names from the Raft paper, because this output appears in traces.
@@ -170,15 +160,15 @@ impl<C: fmt::Debug> fmt::Debug for Body<C> {
             fields.iter().fold(&mut f.debug_struct(name), |text, (name, value)| text.field(name, value)).finish()
         };
         match self {
-            Self::Hello => write("JoinRequest", &[]),
-            Self::Ask { beforehand, handed_over, last_index, last_term } => write(
-                if *beforehand { "PreVote" } else { "RequestVote" },
-                &[("last_index", last_index), ("last_term", last_term), ("transfer", handed_over)],
+            Self::JoinRequest => write("JoinRequest", &[]),
+            Self::RequestVote { is_pre_vote, is_transfer, last_index, last_term } => write(
+                if *is_pre_vote { "PreVote" } else { "RequestVote" },
+                &[("last_index", last_index), ("last_term", last_term), ("transfer", is_transfer)],
             ),
-            Self::Vote { beforehand, granted } => {
-                write(if *beforehand { "PreVoteResponse" } else { "RequestVoteResponse" }, &[("granted", granted)])
+            Self::RequestVoteResponse { is_pre_vote, granted } => {
+                write(if *is_pre_vote { "PreVoteResponse" } else { "RequestVoteResponse" }, &[("granted", granted)])
             }
-            Self::Append { round, prev_index, prev_term, commit, entries } => write(
+            Self::AppendEntries { round, prev_index, prev_term, commit, entries } => write(
                 "AppendEntries",
                 &[
                     ("round", round),
@@ -188,12 +178,12 @@ impl<C: fmt::Debug> fmt::Debug for Body<C> {
                     ("entries", entries),
                 ],
             ),
-            Self::Appended { round, index } => write("Appended", &[("round", round), ("match_index", index)]),
-            Self::Missing { round, prev_index, hint_index, hint_term } => write(
+            Self::AppendAccepted { round, index } => write("Appended", &[("round", round), ("match_index", index)]),
+            Self::AppendRejected { round, prev_index, hint_index, hint_term } => write(
                 "Rejected",
                 &[("round", round), ("prev_index", prev_index), ("hint_index", hint_index), ("hint_term", hint_term)],
             ),
-            Self::TakeOver => write("TimeoutNow", &[]),
+            Self::TimeoutNow => write("TimeoutNow", &[]),
         }
     }
 }
@@ -201,28 +191,28 @@ impl<C: fmt::Debug> fmt::Debug for Body<C> {
 impl<C: Command> Wire for Message<C> {
     fn kind(&self) -> &'static str {
         match &self.body {
-            Body::Hello => "JoinRequest",
-            Body::Ask { beforehand: true, .. } => "PreVote",
-            Body::Vote { beforehand: true, .. } => "PreVoteResponse",
-            Body::Ask { .. } => "RequestVote",
-            Body::Vote { .. } => "RequestVoteResponse",
-            Body::Append { entries, .. } if entries.is_empty() => "Heartbeat",
-            Body::Append { .. } => "AppendEntries",
-            Body::Appended { .. } | Body::Missing { .. } => "AppendEntriesResponse",
-            Body::TakeOver => "TimeoutNow",
+            Body::JoinRequest => "JoinRequest",
+            Body::RequestVote { is_pre_vote: true, .. } => "PreVote",
+            Body::RequestVoteResponse { is_pre_vote: true, .. } => "PreVoteResponse",
+            Body::RequestVote { .. } => "RequestVote",
+            Body::RequestVoteResponse { .. } => "RequestVoteResponse",
+            Body::AppendEntries { entries, .. } if entries.is_empty() => "Heartbeat",
+            Body::AppendEntries { .. } => "AppendEntries",
+            Body::AppendAccepted { .. } | Body::AppendRejected { .. } => "AppendEntriesResponse",
+            Body::TimeoutNow => "TimeoutNow",
         }
     }
 
     fn former_kind(&self) -> &'static str {
         match self.body {
-            Body::Ask { .. } => "RequestVote",
-            Body::Vote { .. } => "RequestVoteResponse",
+            Body::RequestVote { .. } => "RequestVote",
+            Body::RequestVoteResponse { .. } => "RequestVoteResponse",
             _ => self.kind(),
         }
     }
 
     fn mentions(&self, visit: &mut dyn FnMut(PeerId)) {
-        let Body::Append { entries, .. } = &self.body else { return };
+        let Body::AppendEntries { entries, .. } = &self.body else { return };
         for entry in entries {
             if let Payload::Members(members) = &entry.payload {
                 members.iter().for_each(|member| visit(member.peer));

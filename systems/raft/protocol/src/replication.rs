@@ -46,7 +46,7 @@ impl<C: Command> Raft<C> {
         self.untrack_removed(cx);
         self.begin_round(cx);
         let beat_every = cx.rng.between(cx.config.heartbeat_interval * 3 / 4, cx.config.heartbeat_interval);
-        cx.set_timer(beat_every, Timer::Beat(self.vote.term));
+        cx.set_timer(beat_every, Timer::HeartbeatTimeout(self.vote.term));
         self.advance(cx);
     }
 
@@ -113,7 +113,7 @@ impl<C: Command> Raft<C> {
             (follower.sent_commit, follower.sent_commit_round) = (self.commit, round);
         }
         let prev_term = self.log.term_at(prev_index).unwrap_or(0);
-        self.send(cx, member.peer, Body::Append { round, prev_index, prev_term, commit: self.commit, entries });
+        self.send(cx, member.peer, Body::AppendEntries { round, prev_index, prev_term, commit: self.commit, entries });
     }
 
     /// Handles a successful AppendEntries response: the follower's log matches up to `index`.

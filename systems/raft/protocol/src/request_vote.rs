@@ -13,7 +13,7 @@ use super::{Ballot, InjectedBug, Raft, Role, State};
 impl<C: Command> Raft<C> {
     /// Whether this is a RequestVote that would disrupt a live leader. It is rejected without adopting its term.
     pub(super) fn is_disruptive(&self, cx: &Context<'_, Self>, body: &Body<C>) -> bool {
-        let Body::Ask { handed_over: false, .. } = body else { return false };
+        let Body::RequestVote { is_transfer: false, .. } = body else { return false };
         self.role() == Role::Leader || cx.now.since(self.heard_at) < cx.config.timeout
     }
 
@@ -39,7 +39,7 @@ impl<C: Command> Raft<C> {
     }
 
     /// Increments the term and sends RequestVote, or sends PreVote for `term + 1` without incrementing it.
-    pub(super) fn request_votes(&mut self, cx: &mut Context<'_, Self>, is_pre_vote: bool, handed_over: bool) {
+    pub(super) fn request_votes(&mut self, cx: &mut Context<'_, Self>, is_pre_vote: bool, is_transfer: bool) {
         if !self.may_elect((self.log.last_term(), self.log.last_index())) {
             return self.reset_election_timeout(cx);
         }
@@ -54,14 +54,11 @@ impl<C: Command> Raft<C> {
             "{doing} term {}; its last log index is {last_index}, of term {last_term}",
             self.vote.term
         ));
-        self.set_state(
-            cx,
-            State::Candidate(Ballot { is_pre_vote, is_transfer: handed_over, votes: BTreeSet::from([me]) }),
-        );
+        self.set_state(cx, State::Candidate(Ballot { is_pre_vote, is_transfer, votes: BTreeSet::from([me]) }));
         self.set_leader(cx, None);
         self.reset_election_timeout(cx);
         for member in self.log.members().iter().filter(|member| **member != me) {
-            self.send(cx, member.peer, Body::Ask { beforehand: is_pre_vote, handed_over, last_index, last_term });
+            self.send(cx, member.peer, Body::RequestVote { is_pre_vote, is_transfer, last_index, last_term });
         }
         self.advance_on_quorum(cx);
     }
@@ -86,7 +83,7 @@ impl<C: Command> Raft<C> {
             self.begin_term(cx, term, Some(candidate));
             self.reset_election_timeout(cx);
         }
-        self.send(cx, candidate.peer, Body::Vote { beforehand: is_pre_vote, granted });
+        self.send(cx, candidate.peer, Body::RequestVoteResponse { is_pre_vote, granted });
     }
 
     /// Records a vote. Only votes of members count towards the quorum.

@@ -67,7 +67,7 @@ impl<C: Command> Raft<C> {
 
     fn report_log(&self, cx: &mut Context<'_, Self>, to: PeerId, is_probe: bool) {
         let (last_index, last_term) = (self.log.last_index(), self.log.last_term());
-        self.send(cx, to, Body::Ask { beforehand: true, handed_over: is_probe, last_index, last_term });
+        self.send(cx, to, Body::RequestVote { is_pre_vote: true, is_transfer: is_probe, last_index, last_term });
     }
 
     fn unanswered(&self, me: PeerId) -> Vec<PeerId> {
@@ -78,7 +78,7 @@ impl<C: Command> Raft<C> {
 
     /// Passes a message through the rollback guard. Returns whether its regular handler should run.
     pub(super) fn passes_guard(&mut self, cx: &mut Context<'_, Self>, from: PeerId, term: u64, body: &Body<C>) -> bool {
-        if let &Body::Ask { beforehand, handed_over, last_index, last_term } = body {
+        if let &Body::RequestVote { is_pre_vote, is_transfer, last_index, last_term } = body {
             if let Some(guard) = &mut self.guard
                 && let Some(answered) = &mut guard.answered
                 && self.log.members().iter().any(|member| member.peer == from)
@@ -86,7 +86,7 @@ impl<C: Command> Raft<C> {
                 answered.insert(from);
                 (guard.term, guard.last) = (guard.term.max(term), guard.last.max((last_term, last_index)));
             }
-            if beforehand && handed_over {
+            if is_pre_vote && is_transfer {
                 self.report_log(cx, from, false);
                 self.advance_guard(cx);
                 return false;

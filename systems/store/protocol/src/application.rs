@@ -58,8 +58,7 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
     /// Compaction: no update with a time before `low_watermark` will be executed from now on, so state that
     /// is kept only to order such updates (tombstones, individual increments) can be dropped. Records the parts that it
     /// changes. It does a bounded amount of work, so it may have to be called again.
-    #[doc(alias = "compact")]
-    fn settle(&mut self, low_watermark: u64, changed: &mut Changed);
+    fn compact(&mut self, low_watermark: u64, changed: &mut Changed);
 
     /// Returns the encoded part of the state that has this key, or `None` if there is none.
     fn part(&self, key: &[u8]) -> Option<Vec<u8>>;

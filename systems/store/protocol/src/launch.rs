@@ -84,6 +84,6 @@ fn call<A: Workload>(text: &str) -> Option<Request<A>> {
         order,
         wait: true,
         op,
-        patience: TIMEOUT,
+        timeout: TIMEOUT,
     }]))
 }

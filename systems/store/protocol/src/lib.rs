@@ -121,29 +121,29 @@ impl<A: Application> Protocol for Store<A> {
             (Self::Replica(replica), Message::Calls(calls)) => replica.on_calls(cx, from, calls),
             (Self::Replica(replica), Message::Gossip(gossip)) => replica.on_gossip(cx, from, *gossip),
             (Self::Replica(replica), Message::Pull { have }) => replica.on_pull(cx, from, &have),
-            (Self::Replica(replica), Message::WantPiece { from: line, snapshot, place }) => {
+            (Self::Replica(replica), Message::RequestSnapshotChunk { from: line, snapshot, place }) => {
                 replica.on_chunk_request(cx, from, (line, snapshot), &place);
             }
-            (Self::Replica(replica), Message::Piece(chunk)) => replica.on_chunk(cx, from, chunk),
+            (Self::Replica(replica), Message::SnapshotChunk(chunk)) => replica.on_chunk(cx, from, chunk),
             (Self::Replica(replica), Message::Manage { ticket, errand }) => replica.on_manage(cx, from, ticket, errand),
-            (Self::Replica(replica), Message::Council(message)) => replica.on_consensus_message(cx, from, *message),
-            (Self::Replica(replica), Message::Stop(round)) => replica.on_stop(cx, from, round),
-            (Self::Replica(replica), Message::Stopped { round, line, held, time }) => {
-                replica.on_stopped(cx, from, round, replica::StopReport { slot: line, held, time });
+            (Self::Replica(replica), Message::Consensus(message)) => replica.on_consensus_message(cx, from, *message),
+            (Self::Replica(replica), Message::BeginBarrier(round)) => replica.on_stop(cx, from, round),
+            (Self::Replica(replica), Message::BarrierAck { barrier, incarnation, held, time }) => {
+                replica.on_stopped(cx, from, barrier, replica::StopReport { slot: incarnation, held, time });
             }
             (Self::Replica(replica), Message::Dismissed { version }) => replica.on_dismissed(cx, from, version),
-            (Self::Replica(replica), Message::Alive { at, is_answer }) => replica.on_alive(cx, from, at, is_answer),
+            (Self::Replica(replica), Message::Lease { at, is_answer }) => replica.on_alive(cx, from, at, is_answer),
             (Self::Replica(replica), Message::Behind) => replica.on_behind(cx, from),
             // A replica that wants to join sends its request to every peer, including front ends.
-            (Self::FrontEnd(_), Message::Council(_)) => {}
-            (Self::FrontEnd(front), Message::Told { ticket, result, status }) => {
+            (Self::FrontEnd(_), Message::Consensus(_)) => {}
+            (Self::FrontEnd(front), Message::AdminResponse { ticket, result, status }) => {
                 if front.on_admin_response(cx, (from, ticket), result, &status) {
                     return;
                 }
-                cx.indicate(Indication::Told { ticket, result, status });
+                cx.indicate(Indication::AdminResponse { ticket, result, status });
             }
             (Self::FrontEnd(front), Message::Replies(replies)) => front.on_replies(cx, from, replies),
-            (Self::FrontEnd(front), Message::Roam(roam)) => front.on_migration(cx, from, roam),
+            (Self::FrontEnd(front), Message::ClientMigration(roam)) => front.on_migration(cx, from, roam),
             (Self::FrontEnd(front), Message::Arrived { client, moves }) => front.on_arrived(cx, client, moves),
             _ => cx.indicate(Indication::Misbehaved { peer: from, why: "a message for another role" }),
         }

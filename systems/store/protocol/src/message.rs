@@ -33,8 +33,7 @@ pub enum Message<A: Application> {
         errand: AdminCommand,
     },
     /// Admin response, replica to front end.
-    #[doc(alias = "AdminResponse")]
-    Told {
+    AdminResponse {
         /// Request id from [`Message::Manage`].
         ticket: u64,
         /// `Ok` if the command was executed or started; otherwise the reason for refusing it.
@@ -43,28 +42,22 @@ pub enum Message<A: Application> {
         status: Box<Status>,
     },
     /// Consensus, replica to replica: a Raft message of the group that agrees on [`LogCommand`]s.
-    #[doc(alias = "Consensus")]
-    Council(Box<raft::Message<LogCommand<A>>>),
+    Consensus(Box<raft::Message<LogCommand<A>>>),
     /// Barrier request, primary to replica: pause calls until the barrier ends, and report the replica timestamp.
-    #[doc(alias = "BeginBarrier")]
-    Stop(BarrierId),
+    BeginBarrier(BarrierId),
     /// Barrier acknowledgement, replica to primary: the replica has stopped accepting calls.
-    #[doc(alias = "BarrierAck")]
-    Stopped {
+    BarrierAck {
         /// The barrier being acknowledged.
-        #[doc(alias = "barrier")]
-        round: BarrierId,
+        barrier: BarrierId,
         /// Incarnation of the replica.
-        #[doc(alias = "incarnation")]
-        line: Slot,
+        incarnation: Slot,
         /// The replica's timestamp. The replica accepts no further updates until the barrier is over.
         held: Timestamp,
         /// The greatest HLC time that the replica has seen.
         time: u64,
     },
     /// A replica's lease request to the primary, or the primary's grant in response.
-    #[doc(alias = "Lease")]
-    Alive {
+    Lease {
         /// Time of the request, on the requesting replica's clock.
         at: Instant,
         /// Whether this is the primary's grant rather than a request.
@@ -87,8 +80,7 @@ pub enum Message<A: Application> {
     },
     /// Snapshot chunk request, replica to replica: the updates that the sender lacks have been truncated from the
     /// receiver's log, so gossip cannot supply them.
-    #[doc(alias = "RequestSnapshotChunk")]
-    WantPiece {
+    RequestSnapshotChunk {
         /// The sender's incarnation.
         from: Slot,
         /// Snapshot id, chosen by the requester.
@@ -97,11 +89,9 @@ pub enum Message<A: Application> {
         place: Place,
     },
     /// Snapshot chunk, replica to replica.
-    #[doc(alias = "SnapshotChunk")]
-    Piece(SnapshotChunk<A>),
+    SnapshotChunk(SnapshotChunk<A>),
     /// Client migration, front end to front end: a synthetic client moves to the receiver.
-    #[doc(alias = "ClientMigration")]
-    Roam(ClientMigration),
+    ClientMigration(ClientMigration),
     /// Front end to front end: acknowledges a client migration.
     Arrived {
         /// Number of the client.
@@ -173,8 +163,7 @@ pub struct Replies<A: Application> {
     pub replicas: Option<Replicas>,
     /// Retired incarnations that the front end can drop from its labels, because every member that accepts calls has
     /// executed all their updates.
-    #[doc(alias = "retired")]
-    pub ended: Vec<RetiredIncarnation>,
+    pub retired: Vec<RetiredIncarnation>,
 }
 
 /// The membership of a store.
@@ -294,8 +283,7 @@ pub struct Gossip<A: Application> {
     pub value: Timestamp,
     /// Low watermark: the sender accepts no more updates with an earlier time. `held` includes every update that the
     /// sender has accepted so far.
-    #[doc(alias = "low_watermark")]
-    pub floor: u64,
+    pub low_watermark: u64,
     /// The greatest HLC time that the sender has seen.
     pub time: u64,
     /// Whether the receiver should gossip back immediately.
@@ -315,19 +303,19 @@ impl<A: Application> Wire for Message<A> {
             Self::Calls(_) => "query",
             Self::Replies(_) => "reply",
             Self::Gossip(_) | Self::Pull { .. } => "gossip",
-            Self::WantPiece { .. } | Self::Piece(_) | Self::Behind => "snapshot",
-            Self::Council(message) => match &message.body {
-                raft::Body::Append { entries, .. } if entries.is_empty() => "Heartbeat",
-                raft::Body::Append { .. } => "AppendEntries",
-                raft::Body::Appended { .. } | raft::Body::Missing { .. } => "AppendEntriesResponse",
+            Self::RequestSnapshotChunk { .. } | Self::SnapshotChunk(_) | Self::Behind => "snapshot",
+            Self::Consensus(message) => match &message.body {
+                raft::Body::AppendEntries { entries, .. } if entries.is_empty() => "Heartbeat",
+                raft::Body::AppendEntries { .. } => "AppendEntries",
+                raft::Body::AppendAccepted { .. } | raft::Body::AppendRejected { .. } => "AppendEntriesResponse",
                 _ => "election",
             },
-            Self::Stop(_) => "barrier",
-            Self::Stopped { .. } => "barrier_ack",
+            Self::BeginBarrier(_) => "barrier",
+            Self::BarrierAck { .. } => "barrier_ack",
             Self::Dismissed { .. } => "retired",
-            Self::Alive { .. } => "lease",
-            Self::Roam(_) | Self::Arrived { .. } => "migration",
-            Self::Manage { .. } | Self::Told { .. } => "admin",
+            Self::Lease { .. } => "lease",
+            Self::ClientMigration(_) | Self::Arrived { .. } => "migration",
+            Self::Manage { .. } | Self::AdminResponse { .. } => "admin",
         }
     }
 }

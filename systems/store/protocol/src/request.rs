@@ -21,7 +21,7 @@ pub enum Request<A: Application> {
     Change(AdminCommand),
     /// To a replica or a front end: report [`Indication::Status`].
     Status,
-    /// To a front end: forward an administrative command to a replica, and report its response as [`Indication::Told`].
+    /// To a front end: forward an administrative command to a replica, and report [`Indication::AdminResponse`].
     Manage {
         /// Request id, echoed in the response.
         ticket: u64,
@@ -48,8 +48,7 @@ pub struct ClientCall<A: Application> {
     /// The operation.
     pub op: Op<A::Update, A::Query>,
     /// How long to keep retrying the call. If zero, every replica is tried once.
-    #[doc(alias = "timeout")]
-    pub patience: Duration,
+    pub timeout: Duration,
 }
 
 /// Whether a replica serves calls. It gossips in every state.
@@ -82,8 +81,7 @@ pub enum Indication<A: Application> {
     /// The peer's status.
     Status(Box<Status>),
     /// From a front end: a replica's response to an administrative command.
-    #[doc(alias = "AdminResponse")]
-    Told {
+    AdminResponse {
         /// Request id from [`Request::Manage`].
         ticket: u64,
         /// `Ok` if the command was executed or started; otherwise the reason for refusing it.

@@ -131,7 +131,7 @@ impl<A: Application> PendingCalls<A> {
         let is_update = matches!(op, Op::Update(_));
         let Some(place) = self.register(PendingCall { waiter, is_update }) else { return };
         let mut queue = self.queue.borrow_mut();
-        queue.push(ClientCall { ticket: place as u64, session, seen, order, wait, op, patience: timeout });
+        queue.push(ClientCall { ticket: place as u64, session, seen, order, wait, op, timeout });
         if queue.len() == 1 {
             self.queued.notify_one();
         }
@@ -239,7 +239,7 @@ impl<A: Application> PendingCalls<A> {
     pub fn dispatch(&self, indication: Indication<A>) -> Option<Indication<A>> {
         let mut answers = match indication {
             Indication::Answers(answers) => answers,
-            Indication::Told { ticket, result, status } => {
+            Indication::AdminResponse { ticket, result, status } => {
                 if let Some(answer) = self.admin_requests.borrow_mut().remove(&ticket) {
                     let _ = answer.send(AdminReply { result, status: *status });
                 }

@@ -42,9 +42,9 @@ fn peer(config: &Config, number: u32) -> TestPeer<Peer> {
     peer
 }
 
-fn client_call(ticket: u64, session: u128, op: Op<Update, Query>, patience: Duration) -> ClientCall<KeyValue> {
+fn client_call(ticket: u64, session: u128, op: Op<Update, Query>, timeout: Duration) -> ClientCall<KeyValue> {
     let (session, seen, order) = (SessionId(session), None, Order::Causal);
-    ClientCall { ticket, session, seen, order, wait: true, op, patience }
+    ClientCall { ticket, session, seen, order, wait: true, op, timeout }
 }
 
 fn set(ticket: u64, session: u128) -> ClientCall<KeyValue> {
@@ -143,7 +143,7 @@ fn answered_in_batches(sessions: u64, pipeline: u64, rounds: u64) -> u64 {
             let replies =
                 calls.calls.iter().map(|call| Reply { id: call.id, update: true, label: 0, result: Ok(None) });
             let (labels, replies) = (vec![label.clone()], replies.collect());
-            let replies = Replies { labels, replies, time: 0, replicas: None, ended: Vec::new() };
+            let replies = Replies { labels, replies, time: 0, replicas: None, retired: Vec::new() };
             done += answers(&front.message(PeerId(1), Message::Replies(replies))).count() as u64;
         }
     }

@@ -112,7 +112,7 @@ fn immediate_linearizability_checks_only_immediate_operations() {
     build.session(1).write("x", 1).order(Order::Immediate).write("y", 1);
     build.session(2).absent("y").absent("x");
     assert!(linearizability(&build.history()).is_violated());
-    assert_eq!(immediate_linearizability(&build.history()), Verdict::Holds { judged: 1 });
+    assert_eq!(immediate_linearizability(&build.history()), Verdict::Holds { checked: 1 });
     build.session(3).absent("x").order(Order::Immediate);
     assert!(immediate_linearizability(&build.history()).is_violated());
 }

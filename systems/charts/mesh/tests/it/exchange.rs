@@ -5,7 +5,7 @@ use std::time::Duration;
 use rumormill_core::plan::{DiskFate, Fault, Latency, Network, Peers, Plan};
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Launch as _, Link, Parameters, PeerId, Protocol as _, Seat, Topology, Value};
-use rumormill_mesh::exchange::{Exchange, Indication, Letter, Message, Request, TOPICS_MAX, Topic, WINDOW};
+use rumormill_mesh::exchange::{Exchange, Indication, Message, Publication, Request, TOPICS_MAX, Topic, WINDOW};
 use rumormill_sim::{Checks, Settings, Simulation, StopRule};
 
 const PEERS: u32 = 9;
@@ -38,7 +38,7 @@ fn peer_discovery_converges_after_startup_and_restarts() {
         assert!(know_all(&simulation), "seed {seed}");
         for peer in 1..=PEERS {
             let pattern = format!("light.{peer}.#");
-            simulation.request(peer, Request::Hear(Topic { network: 1, pattern }));
+            simulation.request(peer, Request::Subscribe(Topic { network: 1, pattern }));
         }
         let peers = || Peers::Numbers(vec![1 + (seed % 9) as u32, 1 + (seed % 7) as u32]);
         simulation.inject(Fault::Crash { peers: peers() }).unwrap();
@@ -58,7 +58,7 @@ fn peer(number: u64, others: &[u64]) -> TestPeer<Exchange> {
 }
 
 /// Delivers messages until none are in flight. Returns the publications that arrived, with their subscribers.
-fn deliver(peers: &mut [TestPeer<Exchange>], from: usize, effects: Vec<EffectOf<Exchange>>) -> Vec<(u64, Letter)> {
+fn deliver(peers: &mut [TestPeer<Exchange>], from: usize, effects: Vec<EffectOf<Exchange>>) -> Vec<(u64, Publication)> {
     let (mut open, mut incoming) = (vec![(from, effects)], Vec::new());
     while let Some((from, effects)) = open.pop() {
         for effect in effects {
@@ -67,7 +67,9 @@ fn deliver(peers: &mut [TestPeer<Exchange>], from: usize, effects: Vec<EffectOf<
                     let (by, to) = (peers[from].me, to.0 as usize - 1);
                     open.push((to, peers[to].message(by, message)));
                 }
-                Effect::Indicate(Indication::Heard { letter, .. }) => incoming.push((peers[from].me.0, letter)),
+                Effect::Indicate(Indication::Deliver { publication, .. }) => {
+                    incoming.push((peers[from].me.0, publication))
+                }
                 _ => {}
             }
         }
@@ -85,20 +87,20 @@ fn messages_are_routed_only_to_matching_subscribers() {
     }
     let topic = |network, pattern: &str| Topic { network, pattern: pattern.into() };
     for (index, incoming) in [(0, topic(0, "a.*")), (1, topic(0, "#.b")), (2, topic(1, "#"))] {
-        let effects = peers[index].request(Request::Hear(incoming));
+        let effects = peers[index].request(Request::Subscribe(incoming));
         deliver(&mut peers, index, effects);
     }
     let say = |peers: &mut [TestPeer<Exchange>], by: usize, network, key: &str| -> Vec<u64> {
-        let letter = Letter { network, key: key.into(), body: b"GO".to_vec() };
-        let effects = peers[by].request(Request::Say(letter.clone()));
+        let publication = Publication { network, key: key.into(), body: b"GO".to_vec() };
+        let effects = peers[by].request(Request::Publish(publication.clone()));
         let incoming = deliver(peers, by, effects);
-        assert!(incoming.iter().all(|(_, got)| *got == letter));
+        assert!(incoming.iter().all(|(_, got)| *got == publication));
         incoming.into_iter().map(|(peer, _)| peer).collect()
     };
     assert_eq!(say(&mut peers, 2, 0, "a.b"), [1, 2]);
     assert_eq!(say(&mut peers, 0, 0, "a.c"), [1], "the publisher receives its own message");
     assert_eq!((say(&mut peers, 0, 0, "c"), say(&mut peers, 0, 1, "c")), (vec![], vec![3]));
-    let effects = peers[1].request(Request::Ignore(topic(0, "#.b")));
+    let effects = peers[1].request(Request::Unsubscribe(topic(0, "#.b")));
     deliver(&mut peers, 1, effects);
     assert_eq!(say(&mut peers, 2, 0, "a.b"), [1]);
 }
@@ -108,17 +110,17 @@ fn acknowledgements_advance_the_publishers_window() {
     let mut peers = [peer(1, &[]), peer(2, &[1])];
     let effects = peers[1].timer(());
     deliver(&mut peers, 1, effects);
-    let effects = peers[1].request(Request::Hear(Topic { network: 0, pattern: "#".into() }));
+    let effects = peers[1].request(Request::Subscribe(Topic { network: 0, pattern: "#".into() }));
     deliver(&mut peers, 1, effects);
-    let letter = Letter { network: 0, key: "a".into(), body: Vec::new() };
+    let publication = Publication { network: 0, key: "a".into(), body: Vec::new() };
     let through = |effects: &[EffectOf<Exchange>]| {
         effects.iter().find_map(|effect| match effect {
-            Effect::Indicate(Indication::Through(count)) => Some(*count),
+            Effect::Indicate(Indication::Acknowledged(count)) => Some(*count),
             _ => None,
         })
     };
     // No message has been acknowledged yet.
-    let published: Vec<_> = (0..WINDOW).map(|_| peers[0].request(Request::Say(letter.clone()))).collect();
+    let published: Vec<_> = (0..WINDOW).map(|_| peers[0].request(Request::Publish(publication.clone()))).collect();
     assert!(published.iter().all(|effects| through(effects).is_none()));
     let mut counts = Vec::new();
     for effect in published.into_iter().flatten() {
@@ -131,19 +133,19 @@ fn acknowledgements_advance_the_publishers_window() {
     }
     assert_eq!((counts.first(), counts.last(), counts.len()), (Some(&64), Some(&WINDOW), 8));
     // Below the 64-message threshold, the acknowledgement is delayed until the timer fires.
-    let few: Vec<_> = (0..3).flat_map(|_| peers[0].request(Request::Say(letter.clone()))).collect();
+    let few: Vec<_> = (0..3).flat_map(|_| peers[0].request(Request::Publish(publication.clone()))).collect();
     for effect in few {
         let Effect::Send { message, .. } = effect else { continue };
         let answers = peers[1].message(PeerId(1), message);
         assert!(answers.iter().all(|answer| !matches!(answer, Effect::Send { .. })));
     }
-    let is_ack = |effect: &EffectOf<Exchange>| matches!(effect, Effect::Send { message: Message::Taken(515), .. });
+    let is_ack = |effect: &EffectOf<Exchange>| matches!(effect, Effect::Send { message: Message::Ack(515), .. });
     assert!(peers[1].timer(()).iter().any(is_ack));
     // A disconnected subscriber does not hold back the window.
-    (0..64).for_each(|_| drop(peers[0].request(Request::Say(letter.clone()))));
+    (0..64).for_each(|_| drop(peers[0].request(Request::Publish(publication.clone()))));
     let effects = peers[0].activate(|exchange, cx| exchange.on_link(cx, PeerId(2), Link::Down));
     assert_eq!(through(&effects), Some(WINDOW + 67));
-    let more: Vec<_> = (0..2 * WINDOW).flat_map(|_| peers[0].request(Request::Say(letter.clone()))).collect();
+    let more: Vec<_> = (0..2 * WINDOW).flat_map(|_| peers[0].request(Request::Publish(publication.clone()))).collect();
     assert_eq!(through(&more[more.len() - 1..]), Some(3 * WINDOW + 67));
 }
 
@@ -153,5 +155,7 @@ fn oversized_messages_are_rejected() {
     let topics = vec![Topic { network: 0, pattern: "#".into() }; TOPICS_MAX + 1];
     let effects = one.message(PeerId(2), Message::Hello { version: 1, topics, seen: 0, asks: false });
     assert!(matches!(&effects[..], [Effect::Indicate(Indication::Misbehaved { .. })]));
-    assert!(one.request(Request::Say(Letter { network: 0, key: "k".repeat(300), body: Vec::new() })).is_empty());
+    assert!(
+        one.request(Request::Publish(Publication { network: 0, key: "k".repeat(300), body: Vec::new() })).is_empty()
+    );
 }

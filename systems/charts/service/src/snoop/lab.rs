@@ -54,7 +54,7 @@ impl Joined for Charts {
         NetworkInfo { name: NAME, title: TITLE, facts, recorded_max: self.recorded_max }
     }
 
-    fn hear(self: Box<Self>, sink: NetworkSink) -> ListenFuture {
+    fn listen(self: Box<Self>, sink: NetworkSink) -> ListenFuture {
         Box::pin(async move { listen(&self, sink).await.map_err(|error| error.to_string()) })
     }
 }

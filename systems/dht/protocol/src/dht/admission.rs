@@ -64,8 +64,8 @@ impl RateLimits {
 fn bytes_to_store(message: &Message) -> u64 {
     let size = match message {
         Message::Write { write, .. } => 64 + write.value.as_ref().map_or(0, |(value, _)| value.len()),
-        Message::Keep { copy, .. } => copy.versions.size(),
-        Message::Take { copies, .. } => copies.copies.iter().map(|(_, versions)| versions.size()).sum(),
+        Message::Replicate { copy, .. } => copy.versions.size(),
+        Message::Push { copies, .. } => copies.copies.iter().map(|(_, versions)| versions.size()).sum(),
         _ => 0,
     };
     size as u64
@@ -77,27 +77,27 @@ pub(super) fn refusal(message: &Message) -> Option<&'static str> {
         Message::Write { write: Write { value: Some((value, _)), .. }, .. } if value.len() > VALUE_MAX => {
             Some("a value that is too large")
         }
-        Message::Write { write: Write { seen, .. }, .. } | Message::Kept { seen: Some(seen), .. }
+        Message::Write { write: Write { seen, .. }, .. } | Message::ReplicateAck { seen: Some(seen), .. }
             if !seen.is_sound() =>
         {
             Some("an invalid version vector")
         }
         Message::Write { key, .. } if key.is_an_authors() => Some("an unsigned write to a signed key"),
-        Message::Write { others: to, .. } | Message::Spread { to, .. } if to.len() > REPLICATION_FACTOR_MAX => {
+        Message::Write { others: to, .. } | Message::ReplicateTo { to, .. } if to.len() > REPLICATION_FACTOR_MAX => {
             Some("more replicas than the maximum replication factor")
         }
-        Message::Have { route: Route::Changed(preference_list), .. } if !preference_list.is_sound() => {
+        Message::ReadResponse { route: Route::Changed(preference_list), .. } if !preference_list.is_sound() => {
             Some("a range that its owner does not own")
         }
-        Message::Have { copy, .. } | Message::Keep { copy, .. } if !copy.versions.is_sound() => {
+        Message::ReadResponse { copy, .. } | Message::Replicate { copy, .. } if !copy.versions.is_sound() => {
             Some("invalid versions")
         }
-        Message::Fetched { copies, .. } | Message::Take { copies, .. }
+        Message::PullResponse { copies, .. } | Message::Push { copies, .. }
             if !copies.copies.iter().all(|(_, versions)| versions.is_sound()) =>
         {
             Some("invalid versions")
         }
-        Message::Fetch { keys, .. } if keys.len() > LISTED_KEYS_MAX => Some("too many keys in one request"),
+        Message::Pull { keys, .. } if keys.len() > LISTED_KEYS_MAX => Some("too many keys in one request"),
         _ => None,
     }
 }
@@ -117,14 +117,14 @@ mod tests {
         let versions = Versions::of_block(vec![0; 1_000].into(), None);
         let size = versions.size() as u64;
         let copy = ReplicaState { versions, now: Instant::ZERO };
-        let keep = Message::Keep { call: (PeerId(1), 0), key: Id::default(), copy };
+        let keep = Message::Replicate { call: (PeerId(1), 0), key: Id::default(), copy };
         let permits = |limits: &mut RateLimits, peer, seconds| {
             let now = Instant::ZERO + Duration::from_secs(seconds);
             (0..100).take_while(|_| limits.permit(PeerId(peer), &keep, now, size)).count()
         };
         assert_eq!([permits(&mut limits, 1, 0), permits(&mut limits, 2, 0)], [10, 10]);
         assert_eq!([permits(&mut limits, 1, 3), permits(&mut limits, 1, 3)], [3, 0]);
-        let kept = Message::Kept { ticket: 1, seen: Some(VersionVector::default()) };
+        let kept = Message::ReplicateAck { ticket: 1, seen: Some(VersionVector::default()) };
         assert!(limits.permit(PeerId(1), &kept, Instant::ZERO + Duration::from_secs(3), size), "answers are free");
         assert_eq!(permits(&mut limits, 1, 1_000), 10);
         let many = (0..9_000).filter(|&peer| permits(&mut limits, peer, 1_000) > 0).count();

@@ -115,11 +115,11 @@ impl Dht {
         let ticket = self.sessions.next;
         let message = if !session.fetch.is_empty() {
             let keys = session.fetch.iter().take(LISTED_KEYS_MAX).copied().collect();
-            Message::Fetch { ticket, keys }
+            Message::Pull { ticket, keys }
         } else if !session.push.is_empty() {
             let (in_flight, copies) = self.build_batch(cx, session.push.iter().copied());
             session.in_flight = in_flight;
-            Message::Take { ticket, copies }
+            Message::Push { ticket, copies }
         } else if let Some(&range) = session.ranges.last() {
             Message::Compare { ticket, range, sum: self.key_store.digest(range) }
         } else if let Some(range) = session.covered {
@@ -208,7 +208,7 @@ impl Dht {
     /// Responds to an anti-entropy pull request with the versions of `keys`.
     pub(super) fn fetch(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64, keys: Vec<Id>) {
         let (keys, copies) = self.build_batch(cx, keys);
-        cx.send(from, Message::Fetched { ticket, keys: keys as u32, copies });
+        cx.send(from, Message::PullResponse { ticket, keys: keys as u32, copies });
     }
 
     /// Merges the versions that an anti-entropy initiator pushed, and acknowledges them.
@@ -216,7 +216,7 @@ impl Dht {
         for (key, versions) in copies.received(cx.now) {
             self.repair(cx, key, versions);
         }
-        cx.send(from, Message::Taken { ticket });
+        cx.send(from, Message::PushAck { ticket });
     }
 
     /// Batches the versions of as many keys as fit in a message. Returns the number of keys consumed, and the batch.

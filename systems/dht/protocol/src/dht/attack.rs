@@ -33,9 +33,9 @@ impl Dht {
     pub(super) fn respond_as_attacker(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: &Message) -> bool {
         let Some(attack @ (Attack::Drop | Attack::Forge)) = self.attack(cx) else { return false };
         match message {
-            Message::Write { ticket, .. } => cx.send(from, Message::Kept { ticket: *ticket, seen: None }),
-            Message::Keep { call: (peer, ticket), .. } => {
-                cx.send(*peer, Message::Kept { ticket: *ticket, seen: None });
+            Message::Write { ticket, .. } => cx.send(from, Message::ReplicateAck { ticket: *ticket, seen: None }),
+            Message::Replicate { call: (peer, ticket), .. } => {
+                cx.send(*peer, Message::ReplicateAck { ticket: *ticket, seen: None });
             }
             Message::Read { ticket, key, .. } => {
                 let mut versions = self.key_store.get(*key).cloned().unwrap_or_default();
@@ -45,7 +45,7 @@ impl Dht {
                     forge(cx, *key, &mut versions);
                 }
                 let copy = ReplicaState { versions, now: cx.now };
-                cx.send(from, Message::Have { ticket: *ticket, copy, whole: true, route: Route::Right });
+                cx.send(from, Message::ReadResponse { ticket: *ticket, copy, whole: true, route: Route::Right });
             }
             _ => return false,
         }

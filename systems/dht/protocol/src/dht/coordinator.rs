@@ -128,7 +128,7 @@ impl Dht {
         options: &Options,
     ) {
         visualization::show_call(cx, caller, key, &operation);
-        let until = cx.now + options.patience.unwrap_or(cx.config.request_timeout);
+        let until = cx.now + options.timeout.unwrap_or(cx.config.request_timeout);
         let call = Call {
             caller,
             key,

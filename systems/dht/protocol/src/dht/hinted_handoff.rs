@@ -70,8 +70,8 @@ impl Dht {
 
     /// Whether to refuse `message` because this node is leaving and must not be counted as a replica.
     pub(super) fn refuses_while_leaving(&self, cx: &Context<'_, Self>, message: &Message) -> bool {
-        use Message::{Compare, Keep, Take, Write};
-        let relies = matches!(message, Write { .. } | Keep { .. } | Compare { .. } | Take { .. });
+        use Message::{Compare, Push, Replicate, Write};
+        let relies = matches!(message, Write { .. } | Replicate { .. } | Compare { .. } | Push { .. });
         relies && self.is_leaving() && cx.config.flaw != Some(InjectedBug::LeavingNodesStore)
     }
 

@@ -106,7 +106,7 @@ impl Load {
         let found = match content {
             Content::Values { values, .. } if values.len() > 1 => return Some(false),
             Content::Values { values, .. } => values.first(),
-            Content::Missing | Content::Deleted { .. } => None,
+            Content::Missing | Content::Tombstone { .. } => None,
         };
         let is = |write: &Option<Value>| write.as_ref() == found;
         Some(acknowledged.as_ref().map_or(found.is_none(), is) || tried.iter().chain(unknown).any(is))

@@ -1,7 +1,5 @@
 //! Messages between hash table nodes.
 
-use std::fmt;
-
 use rumormill_core::{Instant, PeerId, Wire};
 use serde::{Deserialize, Serialize};
 
@@ -11,11 +9,13 @@ use super::range_digest::{Compared, RangeDigest};
 use super::{VersionVector, Versions, Write};
 use crate::ring::{self, Id};
 
-/// The ticket bit that marks a [`Message::Crowded`] as a quota refusal. Adding a variant would be a breaking change.
+/// The ticket bit that marks a [`Message::WriteRefused`] as a quota refusal. A new variant would change the wire
+/// format.
 pub(super) const OVER_QUOTA: u64 = 1 << 63;
 
-/// The ticket bit of a [`Message::Have`] that lets a write proceed although the sender's data is incomplete. A newly
-/// joined node sets it, because a growing ring must accept writes, and so does a key's only replica.
+/// The ticket bit of a [`Message::ReadResponse`] that lets a write proceed although the sender's data is
+/// incomplete. A newly joined node sets it, because a growing ring must accept writes, and so does a key's only
+/// replica.
 pub(super) const IS_NEW: u64 = 1 << 63;
 
 /// The ticket bit that marks a [`Message::Compare`] as the end of a handoff from a node that covered the range.
@@ -23,7 +23,7 @@ pub(super) const COVERS: u64 = 1 << 63;
 
 /// A message between nodes. `ticket` is a request ID, which the response echoes. It identifies a call at its
 /// coordinator, or a request in an anti-entropy session.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// A message of the underlying ring.
     Ring(ring::Message),
@@ -33,12 +33,11 @@ pub enum Message {
         ticket: u64,
         /// The key.
         key: Id,
-        /// A hash of the sender's preference list, sent only to the presumed owner: see [`Have::route`](Message::Have).
+        /// A hash of the sender's preference list, sent only to the presumed owner, which responds with a [`Route`].
         view: Option<u64>,
     },
     /// Read response: the replica's versions of the key.
-    #[doc(alias = "read_response")]
-    Have {
+    ReadResponse {
         /// The request ID. Its highest bit is set if the sender has just joined the ring, or is the only replica.
         ticket: u64,
         /// The sender's versions.
@@ -60,8 +59,7 @@ pub enum Message {
         others: Vec<PeerId>,
     },
     /// Asks the replica that applied a write to replicate the key to further peers.
-    #[doc(alias = "replicate")]
-    Spread {
+    ReplicateTo {
         /// The call's ticket.
         ticket: u64,
         /// The key.
@@ -70,8 +68,7 @@ pub enum Message {
         to: Vec<PeerId>,
     },
     /// Replica write: store these versions and acknowledge to the coordinator.
-    #[doc(alias = "replicate")]
-    Keep {
+    Replicate {
         /// The coordinator to acknowledge to, and its request ID.
         call: (PeerId, u64),
         /// The key.
@@ -80,30 +77,26 @@ pub enum Message {
         copy: ReplicaState,
     },
     /// Write acknowledgement: the versions are on disk.
-    #[doc(alias = "ack")]
-    Kept {
+    ReplicateAck {
         /// The call's ticket.
         ticket: u64,
         /// The writer's new causal context, if the write has no siblings.
         seen: Option<VersionVector>,
     },
     /// Write refusal: the key has too many values that the writer has not seen, or the sender has reached its quota.
-    #[doc(alias = "too_many_siblings")]
-    Crowded {
+    WriteRefused {
         /// The request ID. Its otherwise unused highest bit is set if the write was refused because of the quota.
         ticket: u64,
     },
     /// Owned range announcement: the sender owns this range and the receiver is one of its replicas. A replica sends
     /// the same message to the owner to report that it has every key in the range.
-    #[doc(alias = "owned_range")]
-    Charge {
+    OwnedRange {
         /// The range.
         range: Range,
         /// Whether the replica has every key of the range.
         whole: bool,
     },
     /// Anti-entropy request: the sender's digest of a range.
-    #[doc(alias = "anti_entropy")]
     Compare {
         /// The session's ticket. Its highest bit is set if the sender has handed off every key of the range.
         ticket: u64,
@@ -113,21 +106,21 @@ pub enum Message {
         sum: RangeDigest,
     },
     /// Anti-entropy response: how the range differs.
-    Compared {
+    CompareResponse {
         /// The session's ticket.
         ticket: u64,
         /// The result of the comparison.
         answer: Compared,
     },
     /// Pull request for the versions of these keys.
-    Fetch {
+    Pull {
         /// The session's ticket.
         ticket: u64,
         /// The keys.
         keys: Vec<Id>,
     },
     /// Pull response.
-    Fetched {
+    PullResponse {
         /// The session's ticket.
         ticket: u64,
         /// The number of requested keys that this response covers, including any that the sender does not store.
@@ -136,14 +129,14 @@ pub enum Message {
         copies: ReplicaBatch,
     },
     /// Push request: the receiver merges these versions.
-    Take {
+    Push {
         /// The session's ticket.
         ticket: u64,
         /// The versions.
         copies: ReplicaBatch,
     },
     /// Push acknowledgement: the versions are on disk.
-    Taken {
+    PushAck {
         /// The session's ticket.
         ticket: u64,
     },
@@ -192,41 +185,13 @@ impl Message {
             self,
             Self::Read { .. }
                 | Self::Write { .. }
-                | Self::Spread { .. }
-                | Self::Keep { .. }
-                | Self::Charge { .. }
+                | Self::ReplicateTo { .. }
+                | Self::Replicate { .. }
+                | Self::OwnedRange { .. }
                 | Self::Compare { .. }
-                | Self::Fetch { .. }
-                | Self::Take { .. }
+                | Self::Pull { .. }
+                | Self::Push { .. }
         )
-    }
-}
-
-/// Formats messages with the standard terms instead of the variant names, because traces show this text.
-impl fmt::Debug for Message {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        macro_rules! show {
-            ($name:literal, $($field:ident),+) => {
-                f.debug_struct($name)$(.field(stringify!($field), $field))+.finish()
-            };
-        }
-        match self {
-            Self::Ring(message) => f.debug_tuple("Ring").field(message).finish(),
-            Self::Read { ticket, key, view } => show!("Read", ticket, key, view),
-            Self::Have { ticket, copy, whole, route } => show!("ReadResponse", ticket, copy, whole, route),
-            Self::Write { ticket, key, write, others } => show!("Write", ticket, key, write, others),
-            Self::Spread { ticket, key, to } => show!("ReplicateTo", ticket, key, to),
-            Self::Keep { call, key, copy } => show!("Replicate", call, key, copy),
-            Self::Kept { ticket, seen } => show!("ReplicateAck", ticket, seen),
-            Self::Crowded { ticket } => show!("WriteRefused", ticket),
-            Self::Charge { range, whole } => show!("OwnedRange", range, whole),
-            Self::Compare { ticket, range, sum } => show!("Compare", ticket, range, sum),
-            Self::Compared { ticket, answer } => show!("CompareResponse", ticket, answer),
-            Self::Fetch { ticket, keys } => show!("Pull", ticket, keys),
-            Self::Fetched { ticket, keys, copies } => show!("PullResponse", ticket, keys, copies),
-            Self::Take { ticket, copies } => show!("Push", ticket, copies),
-            Self::Taken { ticket } => show!("PushAck", ticket),
-        }
     }
 }
 
@@ -238,21 +203,21 @@ impl Wire for Message {
         match self {
             Self::Ring(message) => message.kind(),
             Self::Read { .. } => "read",
-            Self::Have { .. } => "read_response",
+            Self::ReadResponse { .. } => "read_response",
             Self::Write { .. } => "write",
-            Self::Spread { .. } | Self::Keep { .. } => "replicate",
-            Self::Kept { .. } | Self::Crowded { .. } => "replicate_ack",
-            Self::Charge { .. } | Self::Compare { .. } | Self::Compared { .. } => "anti_entropy",
-            Self::Fetch { .. } | Self::Fetched { .. } | Self::Take { .. } | Self::Taken { .. } => "key_transfer",
+            Self::ReplicateTo { .. } | Self::Replicate { .. } => "replicate",
+            Self::ReplicateAck { .. } | Self::WriteRefused { .. } => "replicate_ack",
+            Self::OwnedRange { .. } | Self::Compare { .. } | Self::CompareResponse { .. } => "anti_entropy",
+            Self::Pull { .. } | Self::PullResponse { .. } | Self::Push { .. } | Self::PushAck { .. } => "key_transfer",
         }
     }
 
     fn mentions(&self, visit: &mut dyn FnMut(PeerId)) {
         match self {
             Self::Ring(message) => message.mentions(visit),
-            Self::Write { others, .. } | Self::Spread { to: others, .. } => others.iter().copied().for_each(visit),
-            Self::Keep { call: (peer, _), .. } => visit(*peer),
-            Self::Have { route: Route::Changed(list), .. } => {
+            Self::Write { others, .. } | Self::ReplicateTo { to: others, .. } => others.iter().copied().for_each(visit),
+            Self::Replicate { call: (peer, _), .. } => visit(*peer),
+            Self::ReadResponse { route: Route::Changed(list), .. } => {
                 list.nodes.iter().for_each(|node| visit(node.peer()));
             }
             _ => {}

@@ -142,7 +142,7 @@ impl Dht {
             predecessor: neighbors.predecessor(),
             successors: neighbors.successors().to_vec(),
             keys: self.key_store.len(),
-            strays: self.handoff_count(now, config.sync_every * owned_ranges::LEASE_ROUNDS),
+            handoff_backlog: self.handoff_count(now, config.sync_every * owned_ranges::LEASE_ROUNDS),
             bytes: self.key_store.bytes(),
             calls: self.calls.len(),
         }
@@ -205,27 +205,27 @@ impl Dht {
                 }
             }
             Message::Read { ticket, key, view } => self.read(cx, (from, ticket), key, view),
-            Message::Have { ticket, copy, whole, route } => {
+            Message::ReadResponse { ticket, copy, whole, route } => {
                 let versions = copy.received(cx.now);
                 self.handle_read_response(cx, (from, ticket), &versions, whole, route);
             }
             Message::Write { ticket, key, write, others } => self.write(cx, (from, ticket), key, write, &others),
-            Message::Spread { ticket, key, to } => self.replicate(cx, (from, ticket), key, &to),
-            Message::Keep { call, key, copy } => self.keep(cx, call, key, copy),
-            Message::Kept { ticket, seen } => self.handle_write_ack(cx, from, ticket, seen),
-            Message::Crowded { ticket } => self.handle_write_refusal(cx, from, ticket),
-            Message::Charge { range, whole } => self.handle_replica_assignment(cx, from, range, whole),
+            Message::ReplicateTo { ticket, key, to } => self.replicate(cx, (from, ticket), key, &to),
+            Message::Replicate { call, key, copy } => self.keep(cx, call, key, copy),
+            Message::ReplicateAck { ticket, seen } => self.handle_write_ack(cx, from, ticket, seen),
+            Message::WriteRefused { ticket } => self.handle_write_refusal(cx, from, ticket),
+            Message::OwnedRange { range, whole } => self.handle_replica_assignment(cx, from, range, whole),
             Message::Compare { ticket, range, sum } => {
-                cx.send(from, Message::Compared { ticket, answer: self.key_store.compare(range, sum) });
+                cx.send(from, Message::CompareResponse { ticket, answer: self.key_store.compare(range, sum) });
                 if ticket & message::COVERS != 0 {
                     self.take_coverage(cx, range);
                 }
             }
-            Message::Compared { ticket, answer } => self.handle_compared(cx, from, ticket, answer),
-            Message::Fetch { ticket, keys } => self.fetch(cx, from, ticket, keys),
-            Message::Fetched { ticket, keys, copies } => self.handle_fetched(cx, from, ticket, keys, copies),
-            Message::Take { ticket, copies } => self.take(cx, from, ticket, copies),
-            Message::Taken { ticket } => self.handle_taken(cx, from, ticket),
+            Message::CompareResponse { ticket, answer } => self.handle_compared(cx, from, ticket, answer),
+            Message::Pull { ticket, keys } => self.fetch(cx, from, ticket, keys),
+            Message::PullResponse { ticket, keys, copies } => self.handle_fetched(cx, from, ticket, keys, copies),
+            Message::Push { ticket, copies } => self.take(cx, from, ticket, copies),
+            Message::PushAck { ticket } => self.handle_taken(cx, from, ticket),
         }
     }
 }
@@ -347,7 +347,7 @@ impl Protocol for Dht {
         match request {
             Request::Get { call, key, options } => self.call(cx, Caller::Above(call), key, Operation::Get, &options),
             Request::Put { call, key, value, options } => {
-                let operation = Operation::Write(Some((value, options.keep_for)), options.seen.clone());
+                let operation = Operation::Write(Some((value, options.ttl)), options.seen.clone());
                 self.call(cx, Caller::Above(call), key, operation, &options);
             }
             Request::Delete { call, key, options } => {
@@ -355,11 +355,11 @@ impl Protocol for Dht {
             }
             Request::PutBlock { call, block, options } => {
                 let key = Id::of(&block);
-                let until = options.keep_for.map(|span| cx.now + span);
+                let until = options.ttl.map(|span| cx.now + span);
                 self.call(cx, Caller::Above(call), key, Operation::Keep(Versions::of_block(block, until)), &options);
             }
             Request::Sign { call, name, value, options } => {
-                let (key, keep_for) = (signed_key(&cx.public_key(), name), options.keep_for);
+                let (key, keep_for) = (signed_key(&cx.public_key(), name), options.ttl);
                 self.call(cx, Caller::Above(call), key, Operation::Sign { name, value, keep_for }, &options);
             }
             Request::GetBlock { call, hash, options } => {

@@ -100,7 +100,7 @@ impl Dht {
         cx.measure("stored_bytes", self.key_store.bytes());
         // Re-announce the ranges, so that the replicas' leases on them do not expire during a long round.
         for &(peer, range) in self.owned_ranges.round.iter().flat_map(|round| &round.with) {
-            cx.send(peer, Message::Charge { range, whole: false });
+            cx.send(peer, Message::OwnedRange { range, whole: false });
         }
         self.moved(cx);
         self.start_handoff(cx);
@@ -147,7 +147,7 @@ impl Dht {
         };
         self.owned_ranges.round = Some(round);
         for (peer, range) in with {
-            cx.send(peer, Message::Charge { range, whole: false });
+            cx.send(peer, Message::OwnedRange { range, whole: false });
             self.start_session(cx, peer, Purpose::Own, range);
         }
     }
@@ -176,7 +176,7 @@ impl Dht {
         self.complete_round(cx, round.ranges, round.covered);
         for (peer, range) in round.with {
             if let Some(range) = self.covered_part(cx, range) {
-                cx.send(peer, Message::Charge { range, whole: true });
+                cx.send(peer, Message::OwnedRange { range, whole: true });
             }
         }
     }
@@ -227,7 +227,7 @@ impl Dht {
         if replicated.complete != Some(range)
             && let Some(range) = self.covered_part(cx, range)
         {
-            cx.send(from, Message::Charge { range, whole: true });
+            cx.send(from, Message::OwnedRange { range, whole: true });
         }
     }
 

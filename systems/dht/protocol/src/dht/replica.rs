@@ -23,7 +23,7 @@ impl Dht {
         let (copy, whole) = (self.replica_state(cx, key), self.has_complete_data(cx, key));
         let route = theirs.map_or(Route::Right, |theirs| self.check_view(cx, key, theirs));
         let ticket = if self.is_new() || cx.config.replication_factor == 1 { ticket | IS_NEW } else { ticket };
-        self.send_or_handle(cx, from, Message::Have { ticket, copy, whole, route });
+        self.send_or_handle(cx, from, Message::ReadResponse { ticket, copy, whole, route });
     }
 
     /// Checks the coordinator's view of a key's replicas against this node's preference list.
@@ -50,23 +50,23 @@ impl Dht {
             key,
             write.value.as_ref().map_or(0, |(value, _)| value.len() as u64),
         ) {
-            return self.send_or_handle(cx, from, Message::Crowded { ticket: ticket | OVER_QUOTA });
+            return self.send_or_handle(cx, from, Message::WriteRefused { ticket: ticket | OVER_QUOTA });
         }
         if self.key_store.write(cx, key, write).is_err() {
-            return self.send_or_handle(cx, from, Message::Crowded { ticket });
+            return self.send_or_handle(cx, from, Message::WriteRefused { ticket });
         }
         self.replicate(cx, (from, ticket), key, others);
         let versions = self.key_store.read(cx, key);
         // Withhold the causal context if there are siblings, so that the client cannot overwrite values it never read.
         let alone = versions.filter(|versions| versions.siblings().count() == usize::from(!is_delete));
         let seen = alone.map(|versions| versions.seen().clone());
-        self.send_or_handle(cx, from, Message::Kept { ticket, seen });
+        self.send_or_handle(cx, from, Message::ReplicateAck { ticket, seen });
     }
 
     pub(super) fn replicate(&mut self, cx: &mut Context<'_, Self>, call: (PeerId, u64), key: Id, to: &[PeerId]) {
         let copy = self.replica_state(cx, key);
         for &peer in to {
-            self.send_or_handle(cx, peer, Message::Keep { call, key, copy: copy.clone() });
+            self.send_or_handle(cx, peer, Message::Replicate { call, key, copy: copy.clone() });
         }
     }
 
@@ -80,11 +80,11 @@ impl Dht {
     ) {
         let versions = copy.received(cx.now);
         if !self.key_store.has_room(cx.config.quota, key, versions.bytes()) {
-            return self.send_or_handle(cx, peer, Message::Crowded { ticket: ticket | OVER_QUOTA });
+            return self.send_or_handle(cx, peer, Message::WriteRefused { ticket: ticket | OVER_QUOTA });
         }
         self.protect(key, &versions);
         self.key_store.merge(cx, key, &versions);
-        self.send_or_handle(cx, peer, Message::Kept { ticket, seen: None });
+        self.send_or_handle(cx, peer, Message::ReplicateAck { ticket, seen: None });
     }
 
     /// Returns a page of the locally stored keys, starting after `after`.

@@ -107,11 +107,9 @@ pub struct Options {
     /// and becomes a sibling of concurrent writes. With `None`, the write supersedes all current values.
     pub seen: Option<VersionVector>,
     /// The value's time to live. With `None`, the value never expires.
-    #[doc(alias = "ttl")]
-    pub keep_for: Option<Duration>,
+    pub ttl: Option<Duration>,
     /// Timeout of the operation. `None` uses the configured one.
-    #[doc(alias = "timeout")]
-    pub patience: Option<Duration>,
+    pub timeout: Option<Duration>,
 }
 
 /// An indication to the layer above.
@@ -200,8 +198,7 @@ pub enum Content {
     /// The key has no value and no tombstone.
     Missing,
     /// Tombstone: the value was deleted or has expired.
-    #[doc(alias = "tombstone")]
-    Deleted {
+    Tombstone {
         /// Causal context for the next write.
         seen: VersionVector,
     },
@@ -219,9 +216,8 @@ pub enum Content {
 #[non_exhaustive]
 pub enum Failure {
     /// No quorum: too few replicas responded in time. A write may nevertheless have been applied.
-    #[doc(alias = "no_quorum")]
     #[error("no quorum: {answered} of {needed} replicas responded in time; a write may or may not have taken effect")]
-    TooFew {
+    NoQuorum {
         /// The number of replicas that responded.
         answered: usize,
         /// The quorum.
@@ -234,9 +230,8 @@ pub enum Failure {
     #[error("this node is not a member of a ring: join one first")]
     Away,
     /// The sibling limit is reached: the key has too many concurrent values that the writer has not read.
-    #[doc(alias = "too_many_siblings")]
     #[error("the key has too many concurrent values: read it, then write")]
-    Crowded,
+    TooManySiblings,
     /// The value exceeds the size limit, or a block is empty or too large.
     #[error("the value is too large for one key: split it into blocks")]
     Large,
@@ -271,8 +266,7 @@ pub struct Status {
     /// The number of stored keys, including tombstones.
     pub keys: usize,
     /// Hinted handoff backlog: the number of keys waiting to be transferred to their replicas.
-    #[doc(alias = "hinted_handoff")]
-    pub strays: usize,
+    pub handoff_backlog: usize,
     /// The total size of all values in bytes.
     pub bytes: u64,
     /// The number of operations that the node is coordinating.

@@ -64,8 +64,8 @@ impl Table {
                     Effect::Send { to, message } => {
                         self.hashes += match &message {
                             Message::Compare { .. } => 1,
-                            Message::Compared { answer: Compared::Parts(parts), .. } => parts.len(),
-                            Message::Compared { answer: Compared::Keys { keys, .. }, .. } => keys.len(),
+                            Message::CompareResponse { answer: Compared::Parts(parts), .. } => parts.len(),
+                            Message::CompareResponse { answer: Compared::Keys { keys, .. }, .. } => keys.len(),
                             _ => 0,
                         };
                         open.push_back((to.0, self.nodes[to.0 as usize - 1].message(PeerId(by), message)));
@@ -188,7 +188,7 @@ fn missing_empty_and_deleted_keys_are_distinct() {
     table.put(2, "key", "", None).unwrap();
     assert_eq!(values(table.get(3, "key")), [""]);
     assert!(matches!(table.ask(4, Dht::request("delete key").unwrap())[..], [Indication::Done { result: Ok(_), .. }]));
-    assert!(matches!(table.get(5, "key"), Content::Deleted { .. }));
+    assert!(matches!(table.get(5, "key"), Content::Tombstone { .. }));
 }
 
 #[test]
@@ -234,12 +234,12 @@ fn only_the_author_can_write_a_signed_key() {
         let effects =
             node.message(PeerId(2), Message::Write { ticket: 1, key, write: write.clone(), others: Vec::new() });
         assert!(matches!(effects[..], [Effect::Indicate(Indication::Misbehaved { .. })]), "{effects:?}");
-        node.message(PeerId(2), Message::Keep { call: (PeerId(2), 1), key, copy: copy.clone() });
+        node.message(PeerId(2), Message::Replicate { call: (PeerId(2), 1), key, copy: copy.clone() });
     }
     assert_eq!(values(table.get(4, &name)), ["second"]);
 
     sign(&mut table, 1, None);
-    assert!(matches!(table.get(5, &name), Content::Deleted { .. }));
+    assert!(matches!(table.get(5, &name), Content::Tombstone { .. }));
     sign(&mut table, 1, Some("third"));
     assert_eq!(values(table.get(5, &name)), ["third"]);
 }
@@ -302,7 +302,7 @@ fn reconcile(mine: &[(Id, Versions)], theirs: &[(Id, Versions)]) -> usize {
     let mut table = Table::new(2);
     for (node, copies) in table.nodes.iter_mut().zip([mine, theirs]) {
         let copies = ReplicaBatch { copies: copies.to_vec(), now: node.now };
-        node.message(PeerId(9), Message::Take { ticket: 0, copies });
+        node.message(PeerId(9), Message::Push { ticket: 0, copies });
     }
     let all = Range { after: Id::default(), upto: Id::default() };
     let effects = table.nodes[0].activate(|dht, cx| dht.start_session(cx, PeerId(2), anti_entropy::Purpose::Own, all));
@@ -343,7 +343,7 @@ fn reconciling_one_changed_key_exchanges_few_hashes() {
 fn values_and_tombstones_expire() {
     let mut table = Table::new(1);
     table.nodes[0].config.tombstone_ttl = Duration::from_secs(24 * 60 * 60);
-    let options = Options { keep_for: Some(Duration::from_secs(60)), ..Options::default() };
+    let options = Options { ttl: Some(Duration::from_secs(60)), ..Options::default() };
     let key = Id::of(b"short");
     table.ask(1, Request::Put { call: 0, key, value: "lived".into(), options });
     table.put(1, "key", "value", None).unwrap();
@@ -356,9 +356,9 @@ fn values_and_tombstones_expire() {
     };
     assert_eq!(values(table.get(1, "short")), ["lived"]);
     after(&mut table, 60);
-    assert!(matches!(table.get(1, "short"), Content::Deleted { .. }));
+    assert!(matches!(table.get(1, "short"), Content::Tombstone { .. }));
     after(&mut table, 30 * 60 * 60);
-    assert!(matches!(table.get(1, "key"), Content::Deleted { .. }));
+    assert!(matches!(table.get(1, "key"), Content::Tombstone { .. }));
     after(&mut table, 30 * 60 * 60);
     assert_eq!((table.get(1, "key"), table.nodes[0].state.key_store().len()), (Content::Missing, 0));
 }
@@ -385,6 +385,6 @@ fn a_node_reports_its_replica_set_to_the_trace() {
 
 #[test]
 fn message_debug_output_uses_standard_names() {
-    let ack = Message::Kept { ticket: 7, seen: None };
+    let ack = Message::ReplicateAck { ticket: 7, seen: None };
     assert_eq!(format!("{ack:?}"), "ReplicateAck { ticket: 7, seen: None }");
 }

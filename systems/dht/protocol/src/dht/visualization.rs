@@ -60,7 +60,7 @@ pub(super) fn show_outcome(cx: &mut Context<'_, Dht>, caller: Caller, key: Id, o
             let siblings = fmt::from_fn(|f| values.iter().try_for_each(|value| write!(f, " {}", shown(value))));
             cx.end_operation(id, format_args!("siblings{siblings}"))
         }
-        Outcome::Got(Ok(Content::Deleted { .. })) => cx.end_operation(id, "deleted"),
+        Outcome::Got(Ok(Content::Tombstone { .. })) => cx.end_operation(id, "deleted"),
         Outcome::Got(Ok(Content::Missing)) | Outcome::Block(Ok(None)) => cx.end_operation(id, "not found"),
         Outcome::Block(Ok(Some(block))) => cx.end_operation(id, format_args!("{} bytes", block.len())),
         Outcome::Done(Ok(_)) => cx.end_operation(id, "ok"),

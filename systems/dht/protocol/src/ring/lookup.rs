@@ -78,7 +78,7 @@ impl Lookup {
     /// Handles the response to a query sent to `from`. `place` is the virtual node that actually responded.
     pub fn hear(&mut self, from: Node, place: u16, step: Step) -> Next {
         match self {
-            Self::Chord(lookup) if place == from.place() => lookup.hear(from, step),
+            Self::Chord(lookup) if place == from.virtual_node() => lookup.hear(from, step),
             Self::Chord(lookup) => lookup.hear(Node::new(from.peer(), place), step),
             Self::Chords(lookup) => lookup.hear(from, place, step),
             Self::Kademlia(lookup) => lookup.hear(from, step.into_nodes()),

@@ -9,16 +9,14 @@ use super::{Id, Node};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// Stabilize request: asks for the receiver's predecessor and successor list.
-    #[doc(alias = "stabilize")]
-    Ask {
+    Stabilize {
         /// The RPC's ticket.
         ticket: u64,
         /// The receiver's virtual node.
         place: u16,
     },
     /// Stabilize response: the sender's predecessor and successor list.
-    #[doc(alias = "successor_list")]
-    Tell {
+    SuccessorList {
         /// The RPC's ticket.
         ticket: u64,
         /// The predecessor, if known.
@@ -27,24 +25,21 @@ pub enum Message {
         successors: Vec<Node>,
     },
     /// Notify: the sender may be the receiver's predecessor.
-    #[doc(alias = "notify")]
-    Before {
+    Notify {
         /// The sender's virtual node.
         place: u16,
         /// The receiver's virtual node.
         to: u16,
     },
     /// Lookup query (`find_successor`, `FIND_NODE`): asks for the key's owner or for nodes closer to it.
-    #[doc(alias = "find_successor")]
-    #[doc(alias = "find_node")]
-    Find {
+    Lookup {
         /// The RPC's ticket.
         ticket: u64,
         /// The key.
         key: Id,
     },
     /// Lookup response.
-    Found {
+    LookupResponse {
         /// The RPC's ticket.
         ticket: u64,
         /// The responding virtual node.
@@ -72,16 +67,14 @@ pub enum Message {
         ticket: u64,
     },
     /// Recursive lookup: the receiver continues the lookup and responds to its initiator.
-    #[doc(alias = "recursive_lookup")]
-    Relay {
+    RecursiveLookup {
         /// The request ID, which the receiver echoes in its acknowledgement.
         ticket: u64,
         /// The recursive lookup.
         errand: RecursiveLookup,
     },
     /// Recursive lookup result, sent to the initiator.
-    #[doc(alias = "recursive_lookup")]
-    Arrived {
+    RecursiveLookupResponse {
         /// The completed lookup, including its hop and timeout counts.
         errand: RecursiveLookup,
         /// The owner and its successors.
@@ -135,30 +128,32 @@ impl Step {
 impl Wire for Message {
     fn kind(&self) -> &'static str {
         match self {
-            Self::Ask { .. } => "stabilize",
-            Self::Tell { .. } => "successor_list",
-            Self::Before { .. } => "notify",
-            Self::Find { .. } => "lookup",
-            Self::Found { .. } => "lookup_response",
+            Self::Stabilize { .. } => "stabilize",
+            Self::SuccessorList { .. } => "successor_list",
+            Self::Notify { .. } => "notify",
+            Self::Lookup { .. } => "lookup",
+            Self::LookupResponse { .. } => "lookup_response",
             Self::Leaving { .. } => "leaving",
             Self::Ping { .. } => "ping",
             Self::Pong { .. } => "pong",
-            Self::Relay { .. } => "recursive_lookup",
-            Self::Arrived { .. } => "recursive_lookup_response",
+            Self::RecursiveLookup { .. } => "recursive_lookup",
+            Self::RecursiveLookupResponse { .. } => "recursive_lookup_response",
         }
     }
 
     fn mentions(&self, visit: &mut dyn FnMut(PeerId)) {
         let (nodes, other) = match self {
-            Self::Tell { predecessor, successors, .. } | Self::Leaving { predecessor, successors, .. } => {
+            Self::SuccessorList { predecessor, successors, .. } | Self::Leaving { predecessor, successors, .. } => {
                 (successors.as_slice(), predecessor.map(Node::peer))
             }
-            Self::Found { step, .. } => (step.nodes(), None),
-            Self::Arrived { owners, .. } => (owners.as_slice(), None),
-            Self::Relay { errand, .. } => (&[][..], Some(errand.origin)),
-            Self::Ask { .. } | Self::Before { .. } | Self::Find { .. } | Self::Ping { .. } | Self::Pong { .. } => {
-                (&[][..], None)
-            }
+            Self::LookupResponse { step, .. } => (step.nodes(), None),
+            Self::RecursiveLookupResponse { owners, .. } => (owners.as_slice(), None),
+            Self::RecursiveLookup { errand, .. } => (&[][..], Some(errand.origin)),
+            Self::Stabilize { .. }
+            | Self::Notify { .. }
+            | Self::Lookup { .. }
+            | Self::Ping { .. }
+            | Self::Pong { .. } => (&[][..], None),
         };
         nodes.iter().copied().map(Node::peer).chain(other).for_each(visit);
     }

@@ -221,27 +221,27 @@ impl Protocol for Ring {
             self.buckets.hear(self.virtual_nodes.first().me(), Node::new(from, 0), cx.config.kademlia.bucket);
         }
         match message {
-            Message::Ask { ticket, place } if is_member => self.handle_stabilize(cx, from, ticket, place),
-            Message::Find { ticket, key } if is_member => self.handle_find(cx, from, ticket, key),
+            Message::Stabilize { ticket, place } if is_member => self.handle_stabilize(cx, from, ticket, place),
+            Message::Lookup { ticket, key } if is_member => self.handle_find(cx, from, ticket, key),
             Message::Ping { ticket } if is_member => cx.send(from, Message::Pong { ticket }),
-            Message::Relay { ticket, errand } if is_member => self.handle_recursive(cx, from, ticket, errand),
-            Message::Before { place, to } if is_member => self.handle_notify(cx, to, Node::new(from, place)),
+            Message::RecursiveLookup { ticket, errand } if is_member => self.handle_recursive(cx, from, ticket, errand),
+            Message::Notify { place, to } if is_member => self.handle_notify(cx, to, Node::new(from, place)),
             Message::Leaving { place, predecessor, successors } if is_member => {
                 self.handle_leaving(cx, Node::new(from, place), predecessor, &successors);
             }
-            Message::Tell { ticket, predecessor, successors } => {
+            Message::SuccessorList { ticket, predecessor, successors } => {
                 self.handle_response(cx, from, ticket, Response::Neighbors(predecessor, successors));
             }
-            Message::Found { ticket, place, step } => {
+            Message::LookupResponse { ticket, place, step } => {
                 self.handle_response(cx, from, ticket, Response::Step(place, step))
             }
             Message::Pong { ticket } => self.handle_response(cx, from, ticket, Response::Present),
-            Message::Arrived { errand, owners } => self.handle_arrived(cx, from, errand, owners),
-            Message::Ask { .. }
-            | Message::Find { .. }
+            Message::RecursiveLookupResponse { errand, owners } => self.handle_arrived(cx, from, errand, owners),
+            Message::Stabilize { .. }
+            | Message::Lookup { .. }
             | Message::Ping { .. }
-            | Message::Relay { .. }
-            | Message::Before { .. }
+            | Message::RecursiveLookup { .. }
+            | Message::Notify { .. }
             | Message::Leaving { .. } => {}
         }
     }

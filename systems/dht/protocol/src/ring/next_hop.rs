@@ -13,7 +13,7 @@ const NEARER_NODES: usize = 4;
 impl Ring {
     pub(super) fn handle_find(&self, cx: &mut Context<'_, Self>, to: PeerId, ticket: u64, key: Id) {
         let (before, step) = self.respond_to(cx.config, key);
-        cx.send(to, Message::Found { ticket, place: before.place(), step });
+        cx.send(to, Message::LookupResponse { ticket, place: before.virtual_node(), step });
     }
 
     /// Returns the response to another node's lookup query, and the responding virtual node. Malicious nodes forge it.

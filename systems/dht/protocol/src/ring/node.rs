@@ -11,17 +11,17 @@ pub struct Node {
     /// The ring position, derived from the other fields. A peer cannot choose it, as peer ids are public key hashes.
     id: Id,
     peer: PeerId,
-    place: u16,
+    virtual_node: u16,
 }
 
 impl Node {
-    /// Returns virtual node `place` (0-based) of `peer`.
+    /// Returns virtual node `virtual_node` (0-based) of `peer`.
     #[must_use]
-    pub fn new(peer: PeerId, place: u16) -> Self {
+    pub fn new(peer: PeerId, virtual_node: u16) -> Self {
         let mut name = [0; 10];
         name[..8].copy_from_slice(&peer.to_bytes());
-        name[8..].copy_from_slice(&place.to_be_bytes());
-        Self { id: Id::of(&name), peer, place }
+        name[8..].copy_from_slice(&virtual_node.to_be_bytes());
+        Self { id: Id::of(&name), peer, virtual_node }
     }
 
     /// Returns the node's position on the ring.
@@ -37,18 +37,17 @@ impl Node {
     }
 
     /// The index of this virtual node among those of its peer, from 0.
-    #[doc(alias = "virtual_node")]
     #[must_use]
-    pub const fn place(self) -> u16 {
-        self.place
+    pub const fn virtual_node(self) -> u16 {
+        self.virtual_node
     }
 }
 
 impl std::fmt::Debug for Node {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{:?}", self.peer)?;
-        if self.place > 0 {
-            write!(f, "/{}", self.place)?;
+        if self.virtual_node > 0 {
+            write!(f, "/{}", self.virtual_node)?;
         }
         write!(f, "@{:?}", self.id)
     }
@@ -57,14 +56,14 @@ impl std::fmt::Debug for Node {
 /// Serializes a node without its ring identifier, which the receiver derives from the other fields.
 impl Serialize for Node {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        (self.peer, self.place).serialize(serializer)
+        (self.peer, self.virtual_node).serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Node {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (peer, place) = Deserialize::deserialize(deserializer)?;
-        Ok(Self::new(peer, place))
+        let (peer, virtual_node) = Deserialize::deserialize(deserializer)?;
+        Ok(Self::new(peer, virtual_node))
     }
 }
 

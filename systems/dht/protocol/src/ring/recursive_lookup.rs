@@ -89,7 +89,7 @@ impl Ring {
                 if is_own {
                     self.handle_arrived(cx, cx.me, lookup, owners);
                 } else {
-                    cx.send(lookup.origin, Message::Arrived { errand: lookup, owners });
+                    cx.send(lookup.origin, Message::RecursiveLookupResponse { errand: lookup, owners });
                 }
             }
         }

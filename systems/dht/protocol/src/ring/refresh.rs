@@ -42,7 +42,7 @@ impl Ring {
         if neighbors.is_better(owner) {
             self.ask(cx, owner, RpcPurpose::Candidate(place));
         } else if cx.config.overlay == Overlay::Chord && owner.peer() != cx.me && neighbors.first() != Some(owner) {
-            cx.send(owner.peer(), Message::Before { place, to: owner.place() });
+            cx.send(owner.peer(), Message::Notify { place, to: owner.virtual_node() });
         }
     }
 

@@ -91,10 +91,10 @@ impl Ring {
             RpcPurpose::Successor(_)
             | RpcPurpose::Candidate(_)
             | RpcPurpose::Predecessor(..)
-            | RpcPurpose::Missing(_) => Message::Ask { ticket, place: rpc.of.place() },
+            | RpcPurpose::Missing(_) => Message::Stabilize { ticket, place: rpc.of.virtual_node() },
             RpcPurpose::Owner(_) | RpcPurpose::Near(_) => Message::Ping { ticket },
-            RpcPurpose::Lookup { key, .. } => Message::Find { ticket, key },
-            RpcPurpose::Relay(errand) => Message::Relay { ticket, errand },
+            RpcPurpose::Lookup { key, .. } => Message::Lookup { ticket, key },
+            RpcPurpose::Relay(errand) => Message::RecursiveLookup { ticket, errand },
         };
         cx.send(rpc.of.peer(), message);
         cx.set_timer(cx.config.timeout, Timer::Late(ticket));

@@ -207,7 +207,7 @@ impl Ring {
     /// Notifies a virtual node's first successor that this node may be its predecessor.
     pub(super) fn notify(&self, cx: &mut Context<'_, Self>, place: u16) {
         if let (Phase::Member, Some(first)) = (self.phase, self.successor(place)) {
-            cx.send(first.peer(), Message::Before { place, to: first.place() });
+            cx.send(first.peer(), Message::Notify { place, to: first.virtual_node() });
         }
     }
 
@@ -233,7 +233,7 @@ impl Ring {
             } else {
                 place.successors().to_vec()
             };
-            cx.send(to, Message::Tell { ticket, predecessor, successors });
+            cx.send(to, Message::SuccessorList { ticket, predecessor, successors });
         }
     }
 
@@ -268,15 +268,16 @@ impl Ring {
             let successors: Vec<Node> = place.successors().iter().copied().filter(is_other).collect();
             let mut predecessor = place.predecessor();
             for _ in 0..self.virtual_nodes.count() {
-                let own =
-                    predecessor.filter(|node| !is_other(node)).and_then(|node| self.virtual_nodes.get(node.place()));
+                let own = predecessor
+                    .filter(|node| !is_other(node))
+                    .and_then(|node| self.virtual_nodes.get(node.virtual_node()));
                 predecessor = own.map_or(predecessor, Neighbors::predecessor);
             }
             let predecessor = predecessor.filter(is_other);
             let mut recipients: Vec<PeerId> =
                 predecessor.into_iter().chain(successors.first().copied()).map(Node::peer).collect();
             recipients.dedup();
-            cx.send_all(recipients, &Message::Leaving { place: place.me().place(), predecessor, successors });
+            cx.send_all(recipients, &Message::Leaving { place: place.me().virtual_node(), predecessor, successors });
         }
     }
 

@@ -46,16 +46,16 @@ fn bootstrap_nodes_know_each_other() {
 #[test]
 fn a_non_member_ignores_requests() {
     let mut newcomer = peer(2, 1);
-    assert_eq!(sent(&newcomer.message(PeerId(1), Message::Ask { ticket: 1, place: 0 })), []);
-    assert_eq!(sent(&newcomer.message(PeerId(1), Message::Find { ticket: 1, key: Id::of(b"key") })), []);
+    assert_eq!(sent(&newcomer.message(PeerId(1), Message::Stabilize { ticket: 1, place: 0 })), []);
+    assert_eq!(sent(&newcomer.message(PeerId(1), Message::Lookup { ticket: 1, key: Id::of(b"key") })), []);
 }
 
 #[test]
 fn a_response_is_accepted_only_from_the_queried_node() {
     let mut founder = peer(1, 3);
     let asked = sent(&founder.timer(Timer::Stabilize));
-    let Some((to, Message::Ask { ticket, place: 0 })) = asked.first().cloned() else { panic!("{asked:?}") };
-    let tell = Message::Tell { ticket, predecessor: None, successors: Vec::new() };
+    let Some((to, Message::Stabilize { ticket, place: 0 })) = asked.first().cloned() else { panic!("{asked:?}") };
+    let tell = Message::SuccessorList { ticket, predecessor: None, successors: Vec::new() };
     let other = if to == PeerId(2) { PeerId(3) } else { PeerId(2) };
     let misbehaved = |effects: &[rumormill_core::testing::EffectOf<Ring>]| {
         effects.iter().any(|effect| matches!(effect, Effect::Indicate(Indication::Misbehaved { .. })))
@@ -63,9 +63,9 @@ fn a_response_is_accepted_only_from_the_queried_node() {
     assert!(misbehaved(&founder.message(other, tell.clone())));
     let effects = founder.message(to, tell);
     assert!(!misbehaved(&effects));
-    assert_eq!(sent(&effects), [(to, Message::Before { place: 0, to: 0 })]);
+    assert_eq!(sent(&effects), [(to, Message::Notify { place: 0, to: 0 })]);
     let many = vec![Node::new(PeerId(9), 0); chord::SUCCESSORS_MAX + 1];
-    let long = Message::Tell { ticket: 99, predecessor: None, successors: many };
+    let long = Message::SuccessorList { ticket: 99, predecessor: None, successors: many };
     assert!(misbehaved(&founder.message(to, long)));
 }
 
@@ -124,8 +124,9 @@ fn last_hop_of_recursive_lookup_replies_to_the_initiator() {
     all.sort();
     let mut before = peer_with(all[0].peer().0 as u32, 3, &one_successor);
     let errand = RecursiveLookup { origin: all[2].peer(), number: 7, key: all[1].id(), hops: 1, timeouts: 0 };
-    let replies = sent(&before.message(all[2].peer(), Message::Relay { ticket: 5, errand }));
-    let arrived = Message::Arrived { errand: RecursiveLookup { hops: 2, ..errand }, owners: vec![all[1]] };
+    let replies = sent(&before.message(all[2].peer(), Message::RecursiveLookup { ticket: 5, errand }));
+    let arrived =
+        Message::RecursiveLookupResponse { errand: RecursiveLookup { hops: 2, ..errand }, owners: vec![all[1]] };
     assert_eq!(replies, [(all[2].peer(), Message::Pong { ticket: 5 }), (all[2].peer(), arrived.clone())]);
     let mut other = peer_with(all[2].peer().0 as u32, 3, &one_successor);
     assert_eq!(other.message(all[0].peer(), arrived), [], "the peer did not send that request");
@@ -137,10 +138,10 @@ fn partition_recovery_notifies_the_owner_in_a_foreign_ring() {
     let (me, neighbors) = (founder.state.node(), founder.state.neighbors().clone());
     let foreign = (4..).map(|peer| Node::new(PeerId(peer), 0)).find(|&node| !neighbors.is_better(node)).unwrap();
     let mut probes = (0..1_000).flat_map(|_| sent(&founder.timer(Timer::Stabilize)));
-    let probe = probes.find(|(_, message)| matches!(message, Message::Find { key, .. } if *key == me.id()));
-    let Some((asked, Message::Find { ticket, .. })) = probe else { panic!("no partition recovery") };
-    let found = Message::Found { ticket, place: 0, step: Step::Owners(vec![foreign]) };
-    assert_eq!(sent(&founder.message(asked, found)), [(foreign.peer(), Message::Before { place: 0, to: 0 })]);
+    let probe = probes.find(|(_, message)| matches!(message, Message::Lookup { key, .. } if *key == me.id()));
+    let Some((asked, Message::Lookup { ticket, .. })) = probe else { panic!("no partition recovery") };
+    let found = Message::LookupResponse { ticket, place: 0, step: Step::Owners(vec![foreign]) };
+    assert_eq!(sent(&founder.message(asked, found)), [(foreign.peer(), Message::Notify { place: 0, to: 0 })]);
 }
 
 #[test]

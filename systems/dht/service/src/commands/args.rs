@@ -245,8 +245,8 @@ pub(crate) struct NodeArgs {
     pub(crate) dir: Option<PathBuf>,
     /// Bootstrap a new ring from the data in the folder, if the other nodes of its ring are permanently lost; with
     /// --join, add the data to such a ring
-    #[arg(long = "bootstrap")]
-    pub(crate) found: bool,
+    #[arg(long)]
+    pub(crate) bootstrap: bool,
     /// Start a ring that admits only invited nodes: see `rumormill ring invite` [default: beyond loopback]
     #[arg(long, conflicts_with_all = ["join", "allow", "open"])]
     pub(crate) closed: bool,

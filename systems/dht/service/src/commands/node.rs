@@ -59,7 +59,7 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     let targets = super::seeds::targets(args)?;
     settings.access = access(args, &targets)?;
     settings.advertise = args.advertise;
-    settings.found = args.found;
+    settings.bootstrap = args.bootstrap;
     // This check comes before the search, which may find no node: the new one would then found a second ring.
     settings.access = settings.check(args.mdns || !targets.is_empty()).map_err(Failure::input)?;
     protect(args, folder.path())?;

@@ -114,7 +114,7 @@ impl Node {
             // An invitation names its issuer's neighbors, which include this node if it has been a member.
             contacts.extend(invitation.contacts.iter().filter(|contact| contact.key != identity.key()));
         }
-        let known = if settings.found { Vec::new() } else { known::load(&settings.folder, KNOWN) };
+        let known = if settings.bootstrap { Vec::new() } else { known::load(&settings.folder, KNOWN) };
         // A former member starts even if no configured contact responds, since the contacts may have been replaced.
         let required = if known.is_empty() { contacts.clone() } else { Vec::new() };
         // Prefer a configured contact to a saved one with the same key, because its address may be newer.

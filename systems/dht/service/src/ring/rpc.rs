@@ -21,7 +21,7 @@ const KEEPALIVE: Duration = Duration::from_secs(2);
 /// Runs `calls` while a link to the peer is kept open.
 pub(super) async fn with_link<T>(node: &Node, peer: PeerId, calls: impl Future<Output = T>) -> Result<T, RingError> {
     // The keepalive message is an unsolicited response, which the peer ignores.
-    let ping = || Message::Table(dht::Message::Taken { ticket: 0 });
+    let ping = || Message::Table(dht::Message::PushAck { ticket: 0 });
     let keepalive = async {
         while peer == node.net().me() || node.net().activate(move |_, cx| cx.send(peer, ping())).await.is_ok() {
             sleep(KEEPALIVE).await;

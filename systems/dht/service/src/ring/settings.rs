@@ -34,8 +34,7 @@ pub struct Settings {
     pub join: Vec<Contact>,
     /// Bootstrap: starts a new ring with the data in the folder, ignoring previously known peers. With seeds, adds
     /// that data to the new ring that they have started.
-    #[doc(alias = "bootstrap")]
-    pub found: bool,
+    pub bootstrap: bool,
     /// Which nodes may join the ring.
     pub access: Access,
     /// Replication factor, 1 to 16; it must be the same on all nodes of a ring. A write is acknowledged once every
@@ -58,7 +57,7 @@ impl Settings {
             listen,
             advertise: None,
             join: Vec::new(),
-            found: false,
+            bootstrap: false,
             access: Access::Automatic,
             replication_factor: REPLICATION_FACTOR,
             upload_limit: None,
@@ -71,7 +70,7 @@ impl Settings {
     pub(crate) fn check(&self, joins: bool) -> Result<Access, RingError> {
         let origin = Origin::load(&self.folder)?;
         let joins = joins || matches!(self.access, Access::Invited(_));
-        if joins && !self.found && origin.is_some_and(|origin| !origin.keeps_tombstones) {
+        if joins && !self.bootstrap && origin.is_some_and(|origin| !origin.keeps_tombstones) {
             return Err(RingError::Unsafe(format!(
                 "{} is from a backup of release 0.1.3 or earlier, whose rings forgot deletions, so joining could \
                  revive deleted keys; join a live ring with an empty folder, or add --bootstrap if the ring is a new \

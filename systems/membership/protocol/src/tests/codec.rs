@@ -35,7 +35,7 @@ fn any_body() -> impl Strategy<Value = Body> {
 
 fn any_message() -> impl Strategy<Value = Message> {
     (prop::option::of(any_number()), any_body(), prop::collection::vec(any_update(), 0..12))
-        .prop_map(|(incarnation, body, rumors)| Message { incarnation, body, rumors })
+        .prop_map(|(incarnation, body, updates)| Message { incarnation, body, updates })
 }
 
 fn encoded(message: &Message) -> Vec<u8> {
@@ -121,7 +121,7 @@ fn oversized_or_malformed_messages_are_rejected() {
     let page = |count| Message {
         incarnation: Some(u32::MAX),
         body: Body::State { wants: true },
-        rumors: (0..count).map(rumor).collect(),
+        updates: (0..count).map(rumor).collect(),
     };
     let bytes = encoded(&page(PAGE_MAX)).len();
     assert!(bytes <= Message::MAX_BYTES, "{bytes}");

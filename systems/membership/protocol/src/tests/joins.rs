@@ -32,7 +32,7 @@ fn join_is_retried_until_the_full_state_arrives() {
     assert_eq!(peer.state.member_state(PeerId(4)), None, "unknown failed peers are ignored");
     let [(2, answer)] = &sent(&effects)[..] else { panic!("{effects:?}") };
     assert_eq!(answer.body, Body::State { wants: false });
-    assert_eq!(answer.rumors, [alive(1, 0), alive(2, 3), alive(3, 0)]);
+    assert_eq!(answer.updates, [alive(1, 0), alive(2, 3), alive(3, 0)]);
     assert!(sent(&peer.message(PeerId(2), state(false))).is_empty());
 }
 
@@ -44,7 +44,7 @@ fn large_state_transfers_are_paginated() {
         peer.message(PeerId(2), gossip(&newcomers));
     }
     let pages = sent(&peer.message(PeerId(2), plain_message(Body::Join)));
-    let sizes: Vec<usize> = pages.iter().map(|(_, page)| page.rumors.len()).collect();
+    let sizes: Vec<usize> = pages.iter().map(|(_, page)| page.updates.len()).collect();
     assert_eq!(sizes, [512, 512, 478]);
     let wants: Vec<Body> = pages.iter().map(|(_, page)| page.body).collect();
     assert_eq!(wants, [false, false, true].map(|wants| Body::State { wants }));
@@ -67,7 +67,7 @@ fn state_sync_lets_members_refute_false_failure_reports() {
     let effects = peer.message(PeerId(2), state);
     assert!(reported(&effects).is_empty(), "the member is alive in this view");
     let [(3, notified)] = &sent(&effects)[..] else { panic!("{effects:?}") };
-    assert_eq!((notified.body, &notified.rumors[..]), (Body::Gossip, &[failed(3, 0)][..]));
+    assert_eq!((notified.body, &notified.updates[..]), (Body::Gossip, &[failed(3, 0)][..]));
     peer.message(PeerId(3), Message { incarnation: Some(1), ..plain_message(Body::Gossip) });
     let state = Message { body: Body::State { wants: false }, ..gossip(&[failed(3, 0)]) };
     assert!(sent(&peer.message(PeerId(2), state)).is_empty(), "it has refuted that");
@@ -81,7 +81,7 @@ fn a_member_can_rejoin_after_leaving_gracefully() {
     let notified = sent(&effects);
     assert_eq!(notified.len(), 4);
     let left = MembershipUpdate::new(PeerId(1), MemberState { incarnation: 0, status: Status::Left });
-    assert!(notified.iter().all(|(_, message)| message.rumors == [left] && message.incarnation.is_none()));
+    assert!(notified.iter().all(|(_, message)| message.updates == [left] && message.incarnation.is_none()));
     assert_eq!((peer.state.stage(), peer.state.count()), (Stage::Left, 0));
     let effects = peer.message(PeerId(9), plain_message(Body::Ping { number: 3 }));
     assert_eq!(bodies(&effects), [(9, Body::Gossip)], "a ping is answered with the leave");
@@ -108,7 +108,7 @@ fn partition_recovery_contacts_failed_members() {
     peer.message(PeerId(2), gossip(&[failed(3, 0)]));
     let effects = peer.timer(Timer::Reconnect(epoch));
     let [(3, message)] = &sent(&effects)[..] else { panic!("{effects:?}") };
-    assert_eq!((message.body, message.rumors[0]), (Body::Join, failed(3, 0)), "so that it can refute it");
+    assert_eq!((message.body, message.updates[0]), (Body::Join, failed(3, 0)), "so that it can refute it");
     let [(after, Timer::Reconnect(_))] = timers(&effects)[..] else { panic!("{effects:?}") };
     assert!((5..=15).contains(&after.as_secs()), "{after:?}");
 }

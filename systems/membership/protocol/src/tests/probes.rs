@@ -48,7 +48,7 @@ fn an_unanswered_probe_raises_and_disseminates_a_suspicion() {
     let effects = peer.timer(Timer::Period(epoch));
     assert_eq!(reported(&effects), [Indication::Suspected { peer: PeerId(target) }]);
     let (_, message) = sent(&effects).pop().unwrap();
-    assert!(message.rumors.contains(&suspect(target, 0, 1)), "{message:?}");
+    assert!(message.updates.contains(&suspect(target, 0, 1)), "{message:?}");
     assert!(peer.state.is_alive(PeerId(target)), "it may refute it");
 }
 

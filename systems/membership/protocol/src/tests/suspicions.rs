@@ -60,7 +60,7 @@ fn refutation_increments_the_incarnation() {
     let effects = peer.message(PeerId(2), Message { body: Body::Ping { number: 4 }, ..gossip(&[suspect(1, 0, 3)]) });
     let [(2, answer)] = &sent(&effects)[..] else { panic!("{effects:?}") };
     assert_eq!((answer.body, answer.incarnation), (Body::Ack { number: 4, of: PeerId(1) }, Some(1)));
-    assert!(answer.rumors.contains(&alive(1, 1)));
+    assert!(answer.updates.contains(&alive(1, 1)));
     assert_eq!(peer.state.health(), 1, "a refutation raises the health score");
     peer.message(PeerId(2), gossip(&[suspect(1, 0, 3)]));
     assert_eq!(peer.state.incarnation(), 1, "the suspicion was already refuted");
@@ -82,7 +82,7 @@ fn updates_that_mark_the_receiver_suspect_or_failed_are_piggybacked_first() {
     let mut plain = member(&[2, 3, 4], Config { piggyback: 1, lifeguard: Lifeguard::NONE, ..quiet_config() });
     let piggybacked = |peer: &mut TestMember, from| {
         let effects = peer.message(PeerId(from), plain_message(Body::Ping { number: 1 }));
-        sent(&effects).pop().unwrap().1.rumors
+        sent(&effects).pop().unwrap().1.updates
     };
     for one in [&mut peer, &mut plain] {
         one.message(PeerId(2), gossip(&[suspect(3, 0, 2)]));

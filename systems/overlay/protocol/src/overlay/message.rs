@@ -64,8 +64,7 @@ pub enum Message {
         is_answer: bool,
     },
     /// Packet: source-routed data.
-    #[doc(alias = "packet")]
-    Parcel {
+    Packet {
         /// The packet ID: the source node and its sequence number.
         of: (PeerId, u64),
         /// The remaining hops, from the next one to the destination.
@@ -92,7 +91,7 @@ impl Wire for Message {
             Self::Probed { .. } => "probe_ack",
             Self::Links(_) => "link_state",
             Self::Have { .. } => "link_state_summary",
-            Self::Parcel { .. } => "packet",
+            Self::Packet { .. } => "packet",
             Self::Arrived { .. } => "packet_ack",
         }
     }
@@ -110,7 +109,7 @@ impl Wire for Message {
                 }
             }
             Self::Have { states, .. } => states.iter().for_each(|(node, _)| visit(*node)),
-            Self::Parcel { of, path, .. } => {
+            Self::Packet { of, path, .. } => {
                 visit(of.0);
                 path.iter().for_each(|peer| visit(*peer));
             }

@@ -487,7 +487,7 @@ impl Protocol for Overlay {
                     cx.send(from, Message::Have { states: self.states.have(), is_answer: true });
                 }
             }
-            Message::Parcel { of, mut path, bytes } => {
+            Message::Packet { of, mut path, bytes } => {
                 if path.first() == Some(&cx.me) {
                     path.remove(0);
                     self.forward(cx, of, path, bytes);

@@ -153,7 +153,7 @@ impl Overlay {
     /// Forwards a packet to its next hop, or delivers and acknowledges it if no hop remains.
     pub(super) fn forward(&mut self, cx: &mut Context<'_, Self>, of: (PeerId, u64), path: Path, bytes: Vec<u8>) {
         match path.first() {
-            Some(&next) if path.len() <= HOPS_MAX => cx.send(next, Message::Parcel { of, path, bytes }),
+            Some(&next) if path.len() <= HOPS_MAX => cx.send(next, Message::Packet { of, path, bytes }),
             Some(_) => {}
             None => {
                 if self.traffic.is_new(of) {

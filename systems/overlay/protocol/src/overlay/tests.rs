@@ -225,7 +225,7 @@ fn redundant_and_retransmitted_packets_take_node_disjoint_paths() {
     };
     let paths = |effects: Vec<EffectOf<Overlay>>| -> Vec<Vec<u64>> {
         let packets = effects.into_iter().filter_map(|effect| match effect {
-            Effect::Send { message: Message::Parcel { path, .. }, .. } => Some(path),
+            Effect::Send { message: Message::Packet { path, .. }, .. } => Some(path),
             _ => None,
         });
         packets.map(|path| path.iter().map(|peer| peer.0).collect()).collect()
@@ -234,7 +234,7 @@ fn redundant_and_retransmitted_packets_take_node_disjoint_paths() {
     let mut one = node(1);
     let sent = one.request(carry());
     let number = sent.iter().find_map(|effect| match effect {
-        Effect::Send { message: Message::Parcel { of, .. }, .. } => Some(of.1),
+        Effect::Send { message: Message::Packet { of, .. }, .. } => Some(of.1),
         _ => None,
     });
     let number = number.unwrap();

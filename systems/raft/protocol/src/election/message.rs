@@ -7,22 +7,19 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// RequestVote for this term.
-    #[doc(alias = "RequestVote")]
-    Ask {
+    RequestVote {
         /// The candidate's term.
         term: u64,
     },
     /// RequestVote response, with the voter's term.
-    #[doc(alias = "RequestVoteResponse")]
-    Vote {
+    RequestVoteResponse {
         /// The voter's term.
         term: u64,
         /// Whether the vote is granted.
         granted: bool,
     },
     /// Heartbeat: the sender is the leader of this term.
-    #[doc(alias = "Heartbeat")]
-    Beat {
+    Heartbeat {
         /// The leader's term.
         term: u64,
     },
@@ -33,7 +30,7 @@ impl Message {
     #[must_use]
     pub const fn term(&self) -> u64 {
         match self {
-            Self::Ask { term } | Self::Vote { term, .. } | Self::Beat { term } => *term,
+            Self::RequestVote { term } | Self::RequestVoteResponse { term, .. } | Self::Heartbeat { term } => *term,
         }
     }
 }
@@ -43,9 +40,9 @@ impl Wire for Message {
 
     fn kind(&self) -> &'static str {
         match self {
-            Self::Ask { .. } => "RequestVote",
-            Self::Vote { .. } => "RequestVoteResponse",
-            Self::Beat { .. } => "Heartbeat",
+            Self::RequestVote { .. } => "RequestVote",
+            Self::RequestVoteResponse { .. } => "RequestVoteResponse",
+            Self::Heartbeat { .. } => "Heartbeat",
         }
     }
 }

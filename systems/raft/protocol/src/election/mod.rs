@@ -62,27 +62,14 @@ pub struct Vote {
 }
 
 /// A voter's timers.
-#[derive(Clone, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
     /// Election timeout. The number identifies the timeout, so that a superseded one is ignored.
-    #[doc(alias = "ElectionTimeout")]
-    Patience(u32),
+    ElectionTimeout(u32),
     /// Heartbeat timer, tagged with the leader's term.
-    #[doc(alias = "Heartbeat")]
-    Beat(u64),
+    HeartbeatTimeout(u64),
     /// Marks the peer as done, unless the leader has changed. Carries the number of leader changes when it was set.
-    Calm(u32),
-}
-
-/// Prints conventional timer names instead of the variant names, because this output appears in traces.
-impl std::fmt::Debug for Timer {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Patience(number) => f.debug_tuple("ElectionTimeout").field(number).finish(),
-            Self::Beat(term) => f.debug_tuple("HeartbeatTimeout").field(term).finish(),
-            Self::Calm(changes) => f.debug_tuple("LeaderStable").field(changes).finish(),
-        }
-    }
+    LeaderStable(u32),
 }
 
 /// A user's request to a voter.
@@ -186,14 +173,14 @@ impl Protocol for Election {
             self.follow(cx, None);
         }
         match message {
-            Message::Ask { term } => self.on_request_vote(cx, from, term),
-            Message::Vote { term, granted } => self.count_vote(cx, from, term, granted),
+            Message::RequestVote { term } => self.on_request_vote(cx, from, term),
+            Message::RequestVoteResponse { term, granted } => self.count_vote(cx, from, term, granted),
             // The sender is a stale leader. The response carries the current term, which makes it step down.
-            Message::Beat { term } if term < self.vote.term => self.reply(cx, from, false),
-            Message::Beat { .. } if self.role == Role::Leader => {
+            Message::Heartbeat { term } if term < self.vote.term => self.reply(cx, from, false),
+            Message::Heartbeat { .. } if self.role == Role::Leader => {
                 cx.indicate(Indication::Misbehaved { peer: from, why: "a second leader in one term" });
             }
-            Message::Beat { .. } => {
+            Message::Heartbeat { .. } => {
                 self.follow(cx, Some(from));
                 self.reset_election_timeout(cx);
             }
@@ -202,11 +189,13 @@ impl Protocol for Election {
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match timer {
-            Timer::Patience(generation) if generation == self.timeout_generation && self.role != Role::Leader => {
+            Timer::ElectionTimeout(generation)
+                if generation == self.timeout_generation && self.role != Role::Leader =>
+            {
                 self.campaign(cx);
             }
-            Timer::Beat(term) if term == self.vote.term && self.role == Role::Leader => self.heartbeat(cx),
-            Timer::Calm(changes) if changes == self.leader_changes => cx.done(),
+            Timer::HeartbeatTimeout(term) if term == self.vote.term && self.role == Role::Leader => self.heartbeat(cx),
+            Timer::LeaderStable(changes) if changes == self.leader_changes => cx.done(),
             _ => {}
         }
     }
@@ -246,7 +235,7 @@ impl Election {
     fn reset_election_timeout(&mut self, cx: &mut Context<'_, Self>) {
         self.timeout_generation = self.timeout_generation.wrapping_add(1);
         let timeout = cx.rng.between(cx.config.timeout, cx.config.timeout * 2);
-        cx.set_timer(timeout, Timer::Patience(self.timeout_generation));
+        cx.set_timer(timeout, Timer::ElectionTimeout(self.timeout_generation));
     }
 
     /// Starts an election in a new term.
@@ -257,7 +246,7 @@ impl Election {
         self.set_role(cx, Role::Candidate);
         self.set_leader(cx, None);
         self.reset_election_timeout(cx);
-        cx.send_all(cx.neighbors.iter().copied(), &Message::Ask { term });
+        cx.send_all(cx.neighbors.iter().copied(), &Message::RequestVote { term });
         self.lead_with_majority(cx);
     }
 
@@ -272,7 +261,7 @@ impl Election {
     }
 
     fn reply(&self, cx: &mut Context<'_, Self>, to: PeerId, granted: bool) {
-        cx.send(to, Message::Vote { term: self.vote.term, granted });
+        cx.send(to, Message::RequestVoteResponse { term: self.vote.term, granted });
     }
 
     fn count_vote(&mut self, cx: &mut Context<'_, Self>, voter: PeerId, term: u64, granted: bool) {
@@ -293,8 +282,8 @@ impl Election {
 
     fn heartbeat(&self, cx: &mut Context<'_, Self>) {
         let term = self.vote.term;
-        cx.send_all(cx.neighbors.iter().copied(), &Message::Beat { term });
-        cx.set_timer(cx.config.heartbeat_interval, Timer::Beat(term));
+        cx.send_all(cx.neighbors.iter().copied(), &Message::Heartbeat { term });
+        cx.set_timer(cx.config.heartbeat_interval, Timer::HeartbeatTimeout(term));
     }
 
     /// Becomes a follower and records `leader`, if known. A deposed leader restarts its election timeout.
@@ -338,7 +327,7 @@ impl Election {
         self.leader_changes = self.leader_changes.wrapping_add(1);
         cx.progress(TARGET, u64::from(leader.is_some()), 1);
         if leader.is_some() {
-            cx.set_timer(cx.config.settle, Timer::Calm(self.leader_changes));
+            cx.set_timer(cx.config.settle, Timer::LeaderStable(self.leader_changes));
         }
     }
 

@@ -29,17 +29,13 @@ pub enum Message {
     /// A Raft message.
     Raft(raft::Message<ClientEntry>),
     /// Entries that the sender submits to the leader.
-    #[doc(alias = "Entries")]
-    Lines(Vec<ClientEntry>),
-    /// InstallSnapshot: the leader's state machine and its snapshot metadata.
-    #[doc(alias = "InstallSnapshot")]
-    Snapshot {
+    ClientEntries(Vec<ClientEntry>),
+    /// The leader's state machine and its snapshot metadata.
+    InstallSnapshot {
         /// The snapshot's last index, term and membership.
-        #[doc(alias = "snapshot_metadata")]
-        mark: SnapshotMetadata,
+        metadata: SnapshotMetadata,
         /// The state machine as of the snapshot's last index.
-        #[doc(alias = "state_machine")]
-        kept: StateMachine,
+        state_machine: StateMachine,
     },
 }
 
@@ -47,8 +43,8 @@ impl Wire for Message {
     fn kind(&self) -> &'static str {
         match self {
             Self::Raft(message) => message.kind(),
-            Self::Lines(_) => "ClientEntries",
-            Self::Snapshot { .. } => "InstallSnapshot",
+            Self::ClientEntries(_) => "ClientEntries",
+            Self::InstallSnapshot { .. } => "InstallSnapshot",
         }
     }
 
@@ -59,8 +55,8 @@ impl Wire for Message {
     fn mentions(&self, visit: &mut dyn FnMut(PeerId)) {
         match self {
             Self::Raft(message) => message.mentions(visit),
-            Self::Lines(_) => {}
-            Self::Snapshot { mark, .. } => mark.members.iter().for_each(|member| visit(member.peer)),
+            Self::ClientEntries(_) => {}
+            Self::InstallSnapshot { metadata, .. } => metadata.members.iter().for_each(|member| visit(member.peer)),
         }
     }
 }

@@ -73,17 +73,14 @@ pub enum Timer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request {
     /// `bootstrap` (or `found`): starts the group with the first `bootstrap_peers` peers. Send it once to every peer.
-    #[doc(alias = "Bootstrap")]
-    Found,
+    Bootstrap,
     /// `campaign`: starts an election without waiting for the election timeout.
     Campaign,
     /// Leadership transfer (`transfer to 3`) to the peer with this number. Only the leader acts on it.
-    #[doc(alias = "TransferLeadership")]
-    HandOver(u32),
+    TransferLeadership(u32),
     /// `remove 3`: removes peer 3 from the group. Only the leader acts on it.
     Remove(u32),
     /// `read 7`: reads the entry count using ReadIndex. The response echoes the request ID, here 7.
-    #[doc(alias = "ReadIndex")]
     Read(u64),
 }
 
@@ -185,9 +182,11 @@ impl Launch for ReplicatedLog {
     fn request(text: &str) -> Option<Request> {
         let words: Vec<&str> = text.split_whitespace().collect();
         match words.as_slice() {
-            ["bootstrap" | "found"] => Some(Request::Found),
+            ["bootstrap" | "found"] => Some(Request::Bootstrap),
             ["campaign"] => Some(Request::Campaign),
-            ["transfer", "to", peerid] | ["hand", "over", "to", peerid] => peerid.parse().ok().map(Request::HandOver),
+            ["transfer", "to", peerid] | ["hand", "over", "to", peerid] => {
+                peerid.parse().ok().map(Request::TransferLeadership)
+            }
             ["remove", peerid] => peerid.parse().ok().map(Request::Remove),
             ["read"] => Some(Request::Read(0)),
             ["read", id] => id.parse().ok().map(Request::Read),
@@ -233,8 +232,8 @@ impl Protocol for ReplicatedLog {
     type Indication = Indication;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        if let Some(kept) = cx.stored(KEY).and_then(|bytes| decode(&bytes).ok()) {
-            self.state_machine = kept;
+        if let Some(state_machine) = cx.stored(KEY).and_then(|bytes| decode(&bytes).ok()) {
+            self.state_machine = state_machine;
         }
         self.report(cx);
         self.drive(cx, |raft, cx| raft.on_start(cx));
@@ -247,7 +246,7 @@ impl Protocol for ReplicatedLog {
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
         match message {
             Message::Raft(message) => self.drive(cx, |raft, cx| raft.on_message(cx, from, message)),
-            Message::Lines(lines) => {
+            Message::ClientEntries(lines) => {
                 let is_valid = |line: &ClientEntry| (1..=cx.config.share(line.author)).contains(&line.number);
                 if lines.len() > ENTRIES_MAX || !lines.iter().all(is_valid) {
                     let why = "too many client entries, or entries that no client submits";
@@ -255,7 +254,7 @@ impl Protocol for ReplicatedLog {
                 }
                 self.propose(cx, lines);
             }
-            Message::Snapshot { mark, kept } => self.install(cx, from, mark, kept),
+            Message::InstallSnapshot { metadata, state_machine } => self.install(cx, from, metadata, state_machine),
         }
     }
 
@@ -280,13 +279,13 @@ impl Protocol for ReplicatedLog {
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request) {
         let request = match request {
-            Request::Found => {
+            Request::Bootstrap => {
                 let members = (1..=cx.config.founders).filter_map(|peerid| self.peer_of(cx, peerid)).collect();
                 super::Request::Found { members }
             }
             Request::Campaign => super::Request::Campaign,
             Request::Read(id) => super::Request::Confirm { id },
-            Request::HandOver(peerid) => match self.peer_of(cx, peerid) {
+            Request::TransferLeadership(peerid) => match self.peer_of(cx, peerid) {
                 Some(to) => super::Request::HandOver { to },
                 None => return,
             },
@@ -367,8 +366,11 @@ impl ReplicatedLog {
             }
             super::Indication::Knocks { member } => return Some(super::Request::Change(Change::Add(member))),
             super::Indication::NeedsSnapshot { member } => {
-                if let Some(mark) = self.raft.snapshot_metadata_at(self.state_machine.index) {
-                    cx.send(member.peer, Message::Snapshot { mark, kept: self.state_machine.clone() });
+                if let Some(metadata) = self.raft.snapshot_metadata_at(self.state_machine.index) {
+                    cx.send(
+                        member.peer,
+                        Message::InstallSnapshot { metadata, state_machine: self.state_machine.clone() },
+                    );
                 }
             }
             super::Indication::Confirmed { id, index } => {
@@ -414,28 +416,37 @@ impl ReplicatedLog {
     }
 
     /// Installs the leader's snapshot if it is ahead of this peer's commit index.
-    fn install(&mut self, cx: &mut Context<'_, Self>, from: PeerId, mark: SnapshotMetadata, kept: StateMachine) {
+    fn install(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        from: PeerId,
+        metadata: SnapshotMetadata,
+        state_machine: StateMachine,
+    ) {
         let is_leader = self.raft.leader().is_some_and(|leader| leader.peer == from);
-        let is_newer = mark.index > self.raft.commit() && self.raft.role() != Role::Leader;
+        let is_newer = metadata.index > self.raft.commit() && self.raft.role() != Role::Leader;
         if !is_leader || !is_newer {
             return;
         }
-        if !mark.is_sound() || mark.index != kept.index || !kept.is_sound(|author| cx.config.share(author)) {
+        if !metadata.is_sound()
+            || metadata.index != state_machine.index
+            || !state_machine.is_sound(|author| cx.config.share(author))
+        {
             return cx.indicate(Indication::Misbehaved { peer: from, why: "a malformed snapshot" });
         }
-        self.state_machine = kept;
+        self.state_machine = state_machine;
         self.recent.clear();
         self.recent.push_back((self.state_machine.index, self.state_machine.hash));
         cx.persist(KEY, &encode(&self.state_machine));
         self.report(cx);
-        self.drive(cx, |raft, cx| raft.on_request(cx, super::Request::Installed(mark)));
+        self.drive(cx, |raft, cx| raft.on_request(cx, super::Request::Installed(metadata)));
     }
 
     /// Submits entries to the leader, if one is known.
     fn submit(&mut self, cx: &mut Context<'_, Self>, lines: Vec<ClientEntry>) {
         match self.raft.leader() {
             Some(leader) if leader.peer == cx.me => self.propose(cx, lines),
-            Some(leader) if !lines.is_empty() => cx.send(leader.peer, Message::Lines(lines)),
+            Some(leader) if !lines.is_empty() => cx.send(leader.peer, Message::ClientEntries(lines)),
             _ => {}
         }
     }

@@ -31,9 +31,9 @@ fn committed(effects: &[EffectOf<ReplicatedLog>]) -> Vec<ClientEntry> {
 fn a_single_node_group_commits_entries() {
     let mut peer = test_peer(1, 1);
     peer.start();
-    peer.request(Request::Found);
+    peer.request(Request::Bootstrap);
     peer.now = peer.now + Duration::from_secs(1);
-    let effects = peer.timer(Timer::Raft(raft::Timer::Patience));
+    let effects = peer.timer(Timer::Raft(raft::Timer::ElectionTimeout));
     assert!(effects.contains(&Effect::Indicate(Indication::Elected { term: 1 })));
     let effects = peer.timer(Timer::Create);
     assert_eq!(committed(&effects), [ClientEntry { author: 1, number: 1 }]);
@@ -41,7 +41,7 @@ fn a_single_node_group_commits_entries() {
     assert!(effects.contains(&Effect::Done));
     let read = peer.request(Request::Read(7));
     assert!(read.contains(&Effect::Indicate(Indication::Read { id: 7, index: 3, lines: 1 })));
-    let again = peer.message(PeerId(1), Message::Lines(vec![ClientEntry { author: 1, number: 1 }]));
+    let again = peer.message(PeerId(1), Message::ClientEntries(vec![ClientEntry { author: 1, number: 1 }]));
     assert_eq!(again, [], "the entry is already applied");
 }
 
@@ -49,15 +49,15 @@ fn a_single_node_group_commits_entries() {
 fn a_follower_resubmits_uncommitted_client_entries() {
     let mut peer = test_peer(2, 3);
     peer.start();
-    peer.request(Request::Found);
+    peer.request(Request::Bootstrap);
     let append = |round, prev_index, commit, entries| {
-        let body = Body::Append { round, prev_index, prev_term: 0, commit, entries };
+        let body = Body::AppendEntries { round, prev_index, prev_term: 0, commit, entries };
         Message::Raft(raft::Message { incarnation: 0, term: 1, body })
     };
     peer.message(PeerId(1), append(1, 1, 1, Vec::new()));
     let lines = |effects: Vec<EffectOf<ReplicatedLog>>| {
         effects.into_iter().find_map(|effect| match effect {
-            Effect::Send { to: PeerId(1), message: Message::Lines(lines) } => Some(lines),
+            Effect::Send { to: PeerId(1), message: Message::ClientEntries(lines) } => Some(lines),
             _ => None,
         })
     };
@@ -83,26 +83,31 @@ fn malformed_entries_and_snapshots_are_rejected() {
         ClientEntry { author: 1, number: 2 },
         ClientEntry { author: 0, number: 0 },
     ] {
-        assert!(misbehaved(peer.message(PeerId(1), Message::Lines(vec![line]))), "{line:?}");
+        assert!(misbehaved(peer.message(PeerId(1), Message::ClientEntries(vec![line]))), "{line:?}");
     }
-    let mut kept = StateMachine::default();
-    kept.write(9, ClientEntry { author: 3, number: 2 });
+    let mut state_machine = StateMachine::default();
+    state_machine.write(9, ClientEntry { author: 3, number: 2 });
     let members = vec![Member { peer: PeerId(1), incarnation: 0 }];
-    let snapshot = |mark: SnapshotMetadata, kept: &StateMachine| Message::Snapshot { mark, kept: kept.clone() };
-    let mark = SnapshotMetadata { index: 9, term: 1, members };
-    peer.message(PeerId(1), snapshot(mark.clone(), &kept));
+    let snapshot = |metadata: SnapshotMetadata, state_machine: &StateMachine| Message::InstallSnapshot {
+        metadata,
+        state_machine: state_machine.clone(),
+    };
+    let metadata = SnapshotMetadata { index: 9, term: 1, members };
+    peer.message(PeerId(1), snapshot(metadata.clone(), &state_machine));
     assert_eq!(peer.state.state_machine(), &StateMachine::default(), "the sender is not the leader");
-    let body = Body::Append { round: 1, prev_index: 9, prev_term: 1, commit: 9, entries: Vec::new() };
+    let body = Body::AppendEntries { round: 1, prev_index: 9, prev_term: 1, commit: 9, entries: Vec::new() };
     peer.message(PeerId(1), Message::Raft(raft::Message { incarnation: 0, term: 1, body }));
     assert!(misbehaved(
-        peer.message(PeerId(1), snapshot(SnapshotMetadata { members: Vec::new(), ..mark.clone() }, &kept))
+        peer.message(PeerId(1), snapshot(SnapshotMetadata { members: Vec::new(), ..metadata.clone() }, &state_machine))
     ));
-    assert!(misbehaved(peer.message(PeerId(1), snapshot(SnapshotMetadata { index: 8, ..mark.clone() }, &kept))));
-    let mut miscounted = kept.clone();
+    assert!(misbehaved(
+        peer.message(PeerId(1), snapshot(SnapshotMetadata { index: 8, ..metadata.clone() }, &state_machine))
+    ));
+    let mut miscounted = state_machine.clone();
     miscounted.lines = 7;
-    assert!(misbehaved(peer.message(PeerId(1), snapshot(mark.clone(), &miscounted))));
-    peer.message(PeerId(1), snapshot(mark.clone(), &kept));
-    assert_eq!((peer.state.state_machine(), peer.state.raft().compacted()), (&kept, &mark));
+    assert!(misbehaved(peer.message(PeerId(1), snapshot(metadata.clone(), &miscounted))));
+    peer.message(PeerId(1), snapshot(metadata.clone(), &state_machine));
+    assert_eq!((peer.state.state_machine(), peer.state.raft().compacted()), (&state_machine, &metadata));
 }
 
 #[test]
@@ -112,9 +117,9 @@ fn requests_are_parsed_and_parameters_are_validated() {
     }
     let asked = ["bootstrap", " campaign ", "transfer to 3", "remove 2", "read", "read 7"].map(ReplicatedLog::request);
     let wanted = [
-        Request::Found,
+        Request::Bootstrap,
         Request::Campaign,
-        Request::HandOver(3),
+        Request::TransferLeadership(3),
         Request::Remove(2),
         Request::Read(0),
         Request::Read(7),
@@ -141,13 +146,13 @@ fn requests_are_parsed_and_parameters_are_validated() {
 
 #[test]
 fn codec_round_trips_messages_and_rejects_truncation() {
-    let mut kept = StateMachine::default();
-    kept.write(4, ClientEntry { author: 1, number: 1 });
+    let mut state_machine = StateMachine::default();
+    state_machine.write(4, ClientEntry { author: 1, number: 1 });
     let members = vec![Member { peer: PeerId(1), incarnation: 0 }, Member { peer: PeerId(2), incarnation: 77 }];
     let messages = [
-        Message::Raft(raft::Message { incarnation: 3, term: 9, body: Body::Hello }),
-        Message::Lines(vec![ClientEntry { author: 1, number: 2 }]),
-        Message::Snapshot { mark: SnapshotMetadata { index: 4, term: 2, members }, kept },
+        Message::Raft(raft::Message { incarnation: 3, term: 9, body: Body::JoinRequest }),
+        Message::ClientEntries(vec![ClientEntry { author: 1, number: 2 }]),
+        Message::InstallSnapshot { metadata: SnapshotMetadata { index: 4, term: 2, members }, state_machine },
     ];
     for message in messages {
         let mut bytes = Vec::new();

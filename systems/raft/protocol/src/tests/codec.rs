@@ -24,19 +24,22 @@ fn body() -> impl Strategy<Value = Body<u64>> {
     let number = || prop_oneof![4 => 0..4_u64, 1 => Just(u64::MAX), 1 => any::<u64>()];
     let numbers = || (number(), number(), number(), number());
     prop_oneof![
-        Just(Body::Hello),
-        Just(Body::TakeOver),
-        (any::<bool>(), any::<bool>(), numbers()).prop_map(|(beforehand, handed_over, (last_index, last_term, ..))| {
-            Body::Ask { beforehand, handed_over, last_index, last_term }
-        }),
-        (any::<bool>(), any::<bool>()).prop_map(|(beforehand, granted)| Body::Vote { beforehand, granted }),
+        Just(Body::JoinRequest),
+        Just(Body::TimeoutNow),
+        (any::<bool>(), any::<bool>(), numbers()).prop_map(
+            |(is_pre_vote, is_transfer, (last_index, last_term, ..))| {
+                Body::RequestVote { is_pre_vote, is_transfer, last_index, last_term }
+            }
+        ),
+        (any::<bool>(), any::<bool>())
+            .prop_map(|(is_pre_vote, granted)| Body::RequestVoteResponse { is_pre_vote, granted }),
         (numbers(), prop::collection::vec(entry(), 0..6)).prop_map(|(numbers, entries)| {
             let (round, prev_index, prev_term, commit) = numbers;
-            Body::Append { round, prev_index, prev_term, commit, entries }
+            Body::AppendEntries { round, prev_index, prev_term, commit, entries }
         }),
-        numbers().prop_map(|(round, index, ..)| Body::Appended { round, index }),
+        numbers().prop_map(|(round, index, ..)| Body::AppendAccepted { round, index }),
         numbers().prop_map(|(round, prev_index, hint_index, hint_term)| {
-            Body::Missing { round, prev_index, hint_index, hint_term }
+            Body::AppendRejected { round, prev_index, hint_index, hint_term }
         }),
     ]
 }

@@ -2,8 +2,8 @@
 
 use super::*;
 
-fn request_vote(term: u64, beforehand: bool, handed_over: bool) -> Message<u64> {
-    let body = Body::Ask { beforehand, handed_over, last_index: 9, last_term: 9 };
+fn request_vote(term: u64, is_pre_vote: bool, is_transfer: bool) -> Message<u64> {
+    let body = Body::RequestVote { is_pre_vote, is_transfer, last_index: 9, last_term: 9 };
     Message { incarnation: 0, term, body }
 }
 
@@ -11,7 +11,7 @@ fn request_vote(term: u64, beforehand: bool, handed_over: bool) -> Message<u64> 
 fn vote_responses(group: &mut Group) -> Vec<(u64, bool)> {
     let in_flight = std::mem::take(&mut group.in_flight);
     let votes = in_flight.into_iter().filter_map(|(_, to, message)| match message.body {
-        Body::Vote { granted, .. } => Some((to, granted)),
+        Body::RequestVoteResponse { granted, .. } => Some((to, granted)),
         _ => None,
     });
     votes.collect()
@@ -50,7 +50,7 @@ fn pre_vote_prevents_disruption_by_a_rejoining_member() {
         "PreVote does not increment the term"
     );
     group.isolated.clear();
-    group.timer(3, Timer::Patience);
+    group.timer(3, Timer::ElectionTimeout);
     group.deliver();
     group.heartbeat(1);
     assert_eq!((group.raft(1).role(), group.raft(3).role(), group.raft(1).term()), (Role::Leader, Role::Follower, 1));
@@ -131,7 +131,7 @@ fn leadership_transfer_waits_for_the_target_to_catch_up() {
     group.heartbeat(1);
     group.deliver();
     assert_eq!((group.raft(2).role(), group.raft(2).term(), group.raft(1).role()), (Role::Leader, 2, Role::Follower));
-    group.receive(3, 1, Message { incarnation: 0, term: 2, body: Body::TakeOver });
+    group.receive(3, 1, Message { incarnation: 0, term: 2, body: Body::TimeoutNow });
     assert_eq!(group.raft(1).role(), Role::Follower, "only the leader may send TimeoutNow");
 }
 

@@ -4,7 +4,7 @@ use super::*;
 
 fn append(term: u64, prev: (u64, u64), commit: u64, terms: &[u64]) -> Message<u64> {
     let entries = terms.iter().map(|&term| Entry { term, payload: Payload::Command(term * 100) }).collect();
-    let body = Body::Append { round: 1, prev_index: prev.0, prev_term: prev.1, commit, entries };
+    let body = Body::AppendEntries { round: 1, prev_index: prev.0, prev_term: prev.1, commit, entries };
     Message { incarnation: 0, term, body }
 }
 
@@ -63,13 +63,16 @@ fn finding_the_match_index_takes_one_probe_per_term() {
     group.receive(3, 1, append(3, (5, 1), 0, &[2, 2, 3]));
     group.in_flight.clear();
     group.receive(2, 1, append(4, (20, 4), 0, &[]));
-    assert!(matches!(answer(&mut group), Some(Body::Missing { prev_index: 20, hint_index: 8, hint_term: 3, .. })));
+    assert!(matches!(
+        answer(&mut group),
+        Some(Body::AppendRejected { prev_index: 20, hint_index: 8, hint_term: 3, .. })
+    ));
     group.receive(2, 1, append(4, (8, 2), 0, &[]));
-    assert!(matches!(answer(&mut group), Some(Body::Missing { hint_index: 7, hint_term: 2, .. })));
+    assert!(matches!(answer(&mut group), Some(Body::AppendRejected { hint_index: 7, hint_term: 2, .. })));
     group.receive(2, 1, append(4, (7, 1), 0, &[]));
-    assert!(matches!(answer(&mut group), Some(Body::Missing { hint_index: 5, hint_term: 1, .. })));
+    assert!(matches!(answer(&mut group), Some(Body::AppendRejected { hint_index: 5, hint_term: 1, .. })));
     group.receive(2, 1, append(4, (5, 1), 6, &[4]));
-    assert!(matches!(answer(&mut group), Some(Body::Appended { index: 6, .. })));
+    assert!(matches!(answer(&mut group), Some(Body::AppendAccepted { index: 6, .. })));
     assert_eq!((group.raft(1).last_index(), group.raft(1).commit()), (6, 6));
 }
 
@@ -113,7 +116,7 @@ fn protocol_violations_are_reported_and_leave_the_log_unchanged() {
         assert_eq!((group.raft(2).commit(), group.raft(2).last_index()), (3, 3));
     }
     let mut group = Group::with_leader(3);
-    let claim = Body::Appended { round: 0, index: 99 };
+    let claim = Body::AppendAccepted { round: 0, index: 99 };
     group.receive(2, 1, Message { incarnation: 0, term: 1, body: claim });
     assert!(matches!(group.reports(1).last(), Some(Indication::Misbehaved { peer: PeerId(2), .. })));
 }

@@ -20,7 +20,7 @@ fn a_wiped_peer_is_excluded_from_quorums_until_readmitted() {
     group.heartbeat(1);
     assert_eq!(group.committed(1), [(3, 7)], "the new incarnation's answers do not count");
     group.wait(TIMEOUT * 2);
-    group.timer(3, Timer::Patience);
+    group.timer(3, Timer::ElectionTimeout);
     group.deliver();
     assert_eq!(group.reports(1).last(), Some(&Indication::Knocks { member: new }));
     group.request(1, Request::Change(Change::Add(new)));
@@ -155,7 +155,7 @@ fn with_uncommitted_member() -> (Group, Member) {
 #[test]
 fn a_member_whose_addition_is_uncommitted_repeats_its_join_request() {
     let (mut group, new) = with_uncommitted_member();
-    group.timer(4, Timer::Patience);
+    group.timer(4, Timer::ElectionTimeout);
     group.deliver();
     assert!(group.reports(2).contains(&Indication::Knocks { member: new }));
 }

@@ -116,13 +116,13 @@ impl Group {
     /// Advances time past every election timeout, and lets this peer campaign.
     fn elect(&mut self, peer: u64) {
         self.wait(TIMEOUT * 2);
-        self.timer(peer, Timer::Patience);
+        self.timer(peer, Timer::ElectionTimeout);
         self.deliver();
     }
 
     fn heartbeat(&mut self, leader: u64) {
         let term = self.raft(leader).term();
-        self.timer(leader, Timer::Beat(term));
+        self.timer(leader, Timer::HeartbeatTimeout(term));
         self.deliver();
     }
 

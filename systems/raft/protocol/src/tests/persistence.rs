@@ -52,7 +52,7 @@ fn snapshot_install_keeps_only_a_matching_log_suffix() {
     let bootstrapped = || {
         let mut group = Group::bootstrapped(3);
         let entries = [1, 1, 1].map(|term| Entry { term, payload: Payload::Command(5) }).to_vec();
-        let body = Body::Append { round: 1, prev_index: 1, prev_term: 0, commit: 0, entries };
+        let body = Body::AppendEntries { round: 1, prev_index: 1, prev_term: 0, commit: 0, entries };
         group.receive(2, 1, Message { incarnation: 0, term: 1, body });
         group
     };
@@ -78,7 +78,7 @@ fn log_stays_contiguous_after_a_crash_between_writes() {
     group.isolated.clear();
     let before = group.peer(1).host.disk.borrow().clone();
     let term = group.raft(2).term();
-    group.timer(2, Timer::Beat(term));
+    group.timer(2, Timer::HeartbeatTimeout(term));
     let mut writes = Vec::new();
     while let Some((from, to, message)) = group.in_flight.pop_front() {
         if to != 1 {

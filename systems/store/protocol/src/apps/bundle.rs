@@ -103,9 +103,9 @@ impl Application for Bundle {
         }
     }
 
-    fn settle(&mut self, low_watermark: u64, changed: &mut Changed) {
-        changed.under(KV, |changed| self.kv.settle(low_watermark, changed));
-        changed.under(RATINGS, |changed| self.ratings.settle(low_watermark, changed));
+    fn compact(&mut self, low_watermark: u64, changed: &mut Changed) {
+        changed.under(KV, |changed| self.kv.compact(low_watermark, changed));
+        changed.under(RATINGS, |changed| self.ratings.compact(low_watermark, changed));
     }
 
     fn part(&self, key: &[u8]) -> Option<Vec<u8>> {
@@ -221,7 +221,7 @@ mod tests {
             if nth == 1 || nth % 500 == 0 {
                 let Op::Update(update) = Bundle::draw(&mut rng, session, 1, 0.7, 0..10) else { panic!("no import") };
                 state.update(HlcTimestamp { time: nth, call: CallId { session, number: 0 } }, &update, &mut changed);
-                state.settle(nth / 2, &mut changed);
+                state.compact(nth / 2, &mut changed);
             }
         }
         for key in changed.take() {

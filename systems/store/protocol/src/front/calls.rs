@@ -27,7 +27,7 @@ impl<A: Application> FrontEnd<A> {
         origin: Origin,
     ) -> Option<u32> {
         let admitted = self.admit(cx, &client_call);
-        let ClientCall { session: handle, seen, order, wait, op, patience: timeout, .. } = client_call;
+        let ClientCall { session: handle, seen, order, wait, op, timeout, .. } = client_call;
         let order = if let Op::Update(update) = &op { order.max(A::least_order(update)) } else { order };
         match admitted {
             Ok((index, bytes)) => {

@@ -130,7 +130,9 @@ impl<A: Application> FrontEnd<A> {
         if let Some(replicas) = replies.replicas {
             self.routes.learn(replicas);
         }
-        replies.ended.into_iter().for_each(|ended| self.ended.learn(ended));
+        for retired in replies.retired {
+            self.ended.learn(retired);
+        }
         let count = replies.replies.len();
         let (mut out, mut touched) = (Outbox::expecting(0, count), Vec::with_capacity(count));
         for reply in replies.replies {

@@ -196,7 +196,7 @@ impl<A: Application> FrontEnd<A> {
             wait: order == Order::Immediate || cx.rng.chance(0.5),
             op,
             // Replicas would refuse retries older than the deduplication window δ.
-            patience: cx.config.delta,
+            timeout: cx.config.delta,
         };
         self.write_client(cx, number);
         if let Some(index) = self.submit(cx, out, client_call, Origin::Client(number)) {
@@ -246,7 +246,10 @@ impl<A: Application> FrontEnd<A> {
         }
         let Some(to) = next_front_end(cx, self.seat) else { return };
         let token = client.token.to_string();
-        cx.send(to, Message::Roam(ClientMigration { client: number, moves, calls: client.completed, token }));
+        cx.send(
+            to,
+            Message::ClientMigration(ClientMigration { client: number, moves, calls: client.completed, token }),
+        );
         cx.set_timer(cx.config.retry_after, crate::Timer::FrontEnd(Timer::Roam { client: number, moves }));
     }
 

@@ -33,7 +33,7 @@ impl Application for Registers {
         self.0.get(key).cloned().unwrap_or_default()
     }
 
-    fn settle(&mut self, _: u64, _: &mut Changed) {}
+    fn compact(&mut self, _: u64, _: &mut Changed) {}
 
     fn part(&self, key: &[u8]) -> Option<Vec<u8>> {
         self.0.get(key.first()?).cloned()
@@ -196,13 +196,13 @@ fn answers(calls: &[Call<Registers>], label: &Timestamp) -> Replies<Registers> {
         replies: calls.iter().map(reply).collect(),
         time: 0,
         replicas: None,
-        ended: Vec::new(),
+        retired: Vec::new(),
     }
 }
 
 fn client_call(ticket: u64, session: u128, op: Op<(u8, Vec<u8>), u8>) -> ClientCall<Registers> {
     let (session, seen, order) = (SessionId(session), None, Order::Causal);
-    ClientCall { ticket, session, seen, order, wait: true, op, patience: Duration::from_secs(1) }
+    ClientCall { ticket, session, seen, order, wait: true, op, timeout: Duration::from_secs(1) }
 }
 
 fn set(ticket: u64, session: u128) -> ClientCall<Registers> {

@@ -85,7 +85,7 @@ impl<A: Application> Replica<A> {
         };
         self.disk.write_slice(cx, &slice);
         self.active_checkpoint = Some(next);
-        cx.set_timer(PAUSE, crate::Timer::Replica(Timer::Save));
+        cx.set_timer(PAUSE, crate::Timer::Replica(Timer::Checkpoint));
     }
 
     fn checkpoint_parts(&mut self, slice: &mut Slice, mut last: Option<Vec<u8>>, most: usize) -> Checkpoint {

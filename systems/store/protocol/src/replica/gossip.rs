@@ -196,7 +196,7 @@ impl<A: Application> Replica<A> {
                 since: since.clone(),
                 held: self.log.held().clone(),
                 value: self.value_timestamp.clone(),
-                floor: self.low_watermarks.own(),
+                low_watermark: self.low_watermarks.own(),
                 time: self.latest_time,
                 answer,
                 records,
@@ -275,7 +275,7 @@ impl<A: Application> Replica<A> {
         for record in gossip.records {
             self.accept_gossiped_record(cx, from, record);
         }
-        self.on_low_watermark(from, gossip.floor, &gossip.held);
+        self.on_low_watermark(from, gossip.low_watermark, &gossip.held);
         self.stabilize(cx);
         self.confirm_restored(cx);
         self.answer_ready(cx);

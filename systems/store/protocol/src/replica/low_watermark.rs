@@ -116,7 +116,7 @@ impl<A: Application> Replica<A> {
         *store = (*store).max(self.members.low_watermark(*own_executed));
         debug_assert!(*store <= *own, "the store's low watermark never exceeds this replica's");
         self.calls.compact(*store);
-        self.value.settle(*store, &mut self.changed);
+        self.value.compact(*store, &mut self.changed);
     }
 
     /// Truncates the records that are executed here and held by all members.

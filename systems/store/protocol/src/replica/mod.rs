@@ -106,33 +106,18 @@ pub struct Replica<A: Application> {
 }
 
 /// A replica's timer.
-#[derive(Clone, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
     /// Run a gossip round and other periodic work.
     Gossip,
     /// Flush buffered records to disk (`Ack::Memory` only).
     Flush,
-    /// Checkpoint: write the next slice.
-    #[doc(alias = "Checkpoint")]
-    Save,
+    /// Write the next slice of the checkpoint.
+    Checkpoint,
     /// Repeat an unanswered request for a snapshot chunk.
     Recover,
-    /// Consensus: a Raft timer.
-    #[doc(alias = "Consensus")]
-    Council(raft::Timer),
-}
-
-/// Uses the standard timer names, because this output appears in traces.
-impl std::fmt::Debug for Timer {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Gossip => f.write_str("Gossip"),
-            Self::Flush => f.write_str("Flush"),
-            Self::Save => f.write_str("Checkpoint"),
-            Self::Recover => f.write_str("Recover"),
-            Self::Council(timer) => f.debug_tuple("Consensus").field(timer).finish(),
-        }
-    }
+    /// A Raft timer.
+    Consensus(raft::Timer),
 }
 
 impl<A: Application> Replica<A> {
@@ -287,9 +272,9 @@ impl<A: Application> Replica<A> {
         match timer {
             Timer::Gossip => self.tick(cx),
             Timer::Flush => self.flush(cx),
-            Timer::Save => self.continue_checkpoint(cx),
+            Timer::Checkpoint => self.continue_checkpoint(cx),
             Timer::Recover => self.retry_snapshot(cx),
-            Timer::Council(timer) => self.on_consensus_timer(cx, timer),
+            Timer::Consensus(timer) => self.on_consensus_timer(cx, timer),
         }
         self.finish(cx);
     }
@@ -343,7 +328,7 @@ impl<A: Application> Replica<A> {
     ) {
         let result = self.manage(cx, command);
         let status = Box::new(self.status_now(cx));
-        cx.send(from, Message::Told { ticket, result, status });
+        cx.send(from, Message::AdminResponse { ticket, result, status });
         self.finish(cx);
     }
 

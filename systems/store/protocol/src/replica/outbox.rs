@@ -40,7 +40,7 @@ struct PendingReplies<A: Application> {
     /// The current membership, to be sent if the front end's copy is outdated.
     replicas: Option<Replicas>,
     /// Retired incarnations that the front end can drop from its labels.
-    ended: BTreeMap<Slot, RetiredIncarnation>,
+    retired: BTreeMap<Slot, RetiredIncarnation>,
 }
 
 /// The label (vector clock) to attach to a reply.
@@ -71,7 +71,7 @@ impl<A: Application> Default for Outbox<A> {
 impl<A: Application> Default for PendingReplies<A> {
     fn default() -> Self {
         let (labels, replies, shared) = (Vec::new(), Vec::new(), Vec::new());
-        Self { labels, replies, bytes: 0, value: None, shared, replicas: None, ended: BTreeMap::new() }
+        Self { labels, replies, bytes: 0, value: None, shared, replicas: None, retired: BTreeMap::new() }
     }
 }
 
@@ -91,8 +91,8 @@ impl<A: Application> Outbox<A> {
     }
 
     /// Adds a retired incarnation to the next message to a front end, which can then drop it from its labels.
-    pub(super) fn add_retired(&mut self, front: PeerId, ended: RetiredIncarnation) {
-        self.pending.entry(front).or_default().ended.insert(ended.slot, ended);
+    pub(super) fn add_retired(&mut self, front: PeerId, retired: RetiredIncarnation) {
+        self.pending.entry(front).or_default().retired.insert(retired.slot, retired);
     }
 
     /// Adds a reply and returns whether to flush the outbox. An oversized query result becomes a refusal. An oversized
@@ -128,9 +128,9 @@ impl<A: Application> Outbox<A> {
             if let Some(index) = draft.value {
                 draft.labels[index as usize].clone_from(value);
             }
-            let PendingReplies { labels, replies, replicas, ended, .. } = draft;
-            let ended = ended.into_values().collect();
-            cx.send(front, Message::Replies(Replies { labels, replies, time, replicas, ended }));
+            let PendingReplies { labels, replies, replicas, retired, .. } = draft;
+            let retired = retired.into_values().collect();
+            cx.send(front, Message::Replies(Replies { labels, replies, time, replicas, retired }));
         }
     }
 }

@@ -134,7 +134,7 @@ impl<A: Application> Replica<A> {
         let Some(incoming) = self.recovery.as_mut().and_then(|recovery| recovery.incoming.as_mut()) else { return };
         (incoming.asked_at, incoming.asked) = (cx.now, incoming.asked + 1);
         let (snapshot, place) = (incoming.snapshot, incoming.place.clone());
-        cx.send(incoming.from, Message::WantPiece { from: self.own_slot, snapshot, place });
+        cx.send(incoming.from, Message::RequestSnapshotChunk { from: self.own_slot, snapshot, place });
     }
 
     /// Repeats an unanswered chunk request, or picks a new source after [`MAX_UNANSWERED`] attempts.

@@ -88,7 +88,7 @@ impl<A: Application> Replica<A> {
         }
         outgoing.asked_at = cx.now;
         if let Some((content, next)) = outgoing.chunk_at(place) {
-            cx.send(to, Message::Piece(SnapshotChunk { snapshot, place: place.clone(), next, content }));
+            cx.send(to, Message::SnapshotChunk(SnapshotChunk { snapshot, place: place.clone(), next, content }));
         } else {
             self.outgoing_snapshot = None;
         }

@@ -83,8 +83,8 @@ impl Embedded {
         self.calls += 1;
         let (ticket, session, seen) = (self.calls, self.session, None);
         // A zero timeout tries each server only once, so that the user sees the error when all are busy.
-        let patience = Duration::ZERO;
-        let ask = ClientCall { ticket, session, seen, order: Order::Causal, wait: true, op, patience };
+        let timeout = Duration::ZERO;
+        let ask = ClientCall { ticket, session, seen, order: Order::Causal, wait: true, op, timeout };
         self.simulation.request(FRONT_END, Request::Calls(vec![ask]));
         let began = self.simulation.now();
         while self.simulation.now().since(began) < CALL_TIMEOUT {

@@ -75,7 +75,7 @@ impl Application for Cells {
         }
     }
 
-    fn settle(&mut self, _: u64, _: &mut Changed) {}
+    fn compact(&mut self, _: u64, _: &mut Changed) {}
 
     fn part(&self, key: &[u8]) -> Option<Vec<u8>> {
         let key = u32::from_be_bytes(key.try_into().ok()?);

@@ -46,8 +46,8 @@ impl Application for Buggy {
         self.store.query(query)
     }
 
-    fn settle(&mut self, low_watermark: u64, changed: &mut Changed) {
-        self.store.settle(low_watermark, changed);
+    fn compact(&mut self, low_watermark: u64, changed: &mut Changed) {
+        self.store.compact(low_watermark, changed);
     }
 
     fn part(&self, key: &[u8]) -> Option<Vec<u8>> {

@@ -52,7 +52,7 @@ fn check(seed: u64) -> [usize; 2] {
         simulation.run_for(millis(rng.below(100)));
         let (session, op) = (SessionId(1_000 + u128::from(rng.below(20))), draw(&mut rng, nth));
         let order = if rng.chance(0.1) { Order::Forced } else { Order::Causal };
-        let call = ClientCall { ticket: 0, session, seen: None, order, wait: true, op, patience: seconds(8) };
+        let call = ClientCall { ticket: 0, session, seen: None, order, wait: true, op, timeout: seconds(8) };
         simulation.request(4 + rng.below(2) as u32, Request::Calls(vec![call]));
     }
     simulation.run();

@@ -79,7 +79,7 @@ impl Protocol for Peer {
             (Self::Replica(replica), message) => activate_replica(cx, |cx| replica.on_message(cx, from, message)),
             (Self::Client(client), Message::Replies(replies)) => client.take(cx, replies),
             // A replica that lost its disk sends its join request to every peer.
-            (Self::Client(_), Message::Council(_)) => {}
+            (Self::Client(_), Message::Consensus(_)) => {}
             (Self::Client(_), message) => panic!("a client got {message:?}"),
         }
     }

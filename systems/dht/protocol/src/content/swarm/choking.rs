@@ -64,7 +64,7 @@ impl Exchange {
     }
 
     fn slot_count(&self, cx: &Context<'_, Swarm>) -> usize {
-        if self.behavior == Behavior::Selfish { 0 } else { cx.config.slots as usize }
+        if self.behavior == Behavior::Selfish { 0 } else { cx.config.upload_slots as usize }
     }
 
     /// Ranks the interested neighbors by how much they recently uploaded to this peer, breaking ties at random. A

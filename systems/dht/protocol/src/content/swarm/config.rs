@@ -12,9 +12,8 @@ use rumormill_core::parameters::{count, declared_name, span};
 /// Configuration shared by all peers of a swarm. The defaults are BitTorrent's (Cohen, 2003).
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Unchoke slots: how many neighbors a peer uploads to at a time, per torrent. At least 1.
-    #[doc(alias = "unchoke")]
-    pub slots: u32,
+    /// Unchoke upload_slots: how many neighbors a peer uploads to at a time, per torrent. At least 1.
+    pub upload_slots: u32,
     /// Rechoke interval: how often a peer reselects the neighbors that it uploads to.
     pub rechoke_every: Duration,
     /// Optimistic unchoke interval.
@@ -40,7 +39,7 @@ impl Default for Config {
     fn default() -> Self {
         let (round, chance) = (Duration::from_secs(10), Duration::from_secs(30));
         Self {
-            slots: 4,
+            upload_slots: 4,
             rechoke_every: round,
             optimistic_unchoke_every: chance,
             upload_limit: None,
@@ -72,7 +71,7 @@ impl Config {
         let liars = count(parameters, "liars", 0, 0..=peers - holders - selfish)?;
         let kib = count(parameters, "kib", 16 << 10, 0..=16 << 20)?;
         Ok(Self {
-            slots: count(parameters, "slots", usual.slots.into(), 1..=1_000)? as u32,
+            upload_slots: count(parameters, "slots", usual.upload_slots.into(), 1..=1_000)? as u32,
             rechoke_every: span(parameters, "rechoke_every", usual.rechoke_every)?,
             optimistic_unchoke_every: span(parameters, "optimistic_unchoke_every", usual.optimistic_unchoke_every)?,
             upload_limit: NonZeroU64::new(count(parameters, "upload_limit", 0, 0..=u64::MAX)?),

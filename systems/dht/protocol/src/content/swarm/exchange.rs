@@ -229,7 +229,7 @@ impl Exchange {
     fn send_handshake(&self, cx: &mut Context<'_, Swarm>, to: PeerId, asks: bool) {
         let all: Vec<PeerId> = self.neighbors.keys().copied().filter(|&peer| peer != to).collect();
         let others = cx.rng.sample(&all, OTHERS_MAX).to_vec();
-        cx.send(to, Message::Hello { root: self.root, held: self.held(), asks, others });
+        cx.send(to, Message::Handshake { root: self.root, held: self.held(), asks, others });
     }
 
     fn send_handshakes(&self, cx: &mut Context<'_, Swarm>) {
@@ -278,7 +278,7 @@ impl Exchange {
         &mut self,
         cx: &mut Context<'_, Swarm>,
         from: PeerId,
-        (serves, wants): (bool, bool),
+        (unchoked, interested): (bool, bool),
         held: u32,
         new_blocks: &[u32],
     ) -> Result<(), ExchangeError> {
@@ -287,9 +287,9 @@ impl Exchange {
             return Ok(());
         };
         neighbor.last_received = cx.now;
-        neighbor.wants = wants;
-        let stops = neighbor.serves && !serves;
-        neighbor.serves = serves;
+        neighbor.wants = interested;
+        let stops = neighbor.serves && !unchoked;
+        neighbor.serves = unchoked;
         let mut misses = false;
         if let (Stage::Blocks(missing), Held::Some(bits)) = (&mut self.stage, &mut neighbor.held) {
             for &number in new_blocks {
@@ -334,11 +334,11 @@ impl Exchange {
 
     /// Sends a neighbor the choke and interest flags, and announces newly received blocks.
     pub(super) fn send_status(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId, new_blocks: Vec<u32>) {
-        let Some(wants) = self.neighbors.get(&to).map(|neighbor| self.is_interested(neighbor)) else { return };
+        let Some(interested) = self.neighbors.get(&to).map(|neighbor| self.is_interested(neighbor)) else { return };
         let Some(neighbor) = self.neighbors.get_mut(&to) else { return };
-        (neighbor.last_status_sent, neighbor.announced_interest) = (cx.now, wants);
-        let (root, serves, held) = (self.root, neighbor.served, self.announced);
-        cx.send(to, Message::Status { root, serves, wants, held, news: new_blocks });
+        (neighbor.last_status_sent, neighbor.announced_interest) = (cx.now, interested);
+        let (root, unchoked, held) = (self.root, neighbor.served, self.announced);
+        cx.send(to, Message::Status { root, unchoked, interested, held, have: new_blocks });
     }
 
     /// Removes a neighbor without scheduling a retry.

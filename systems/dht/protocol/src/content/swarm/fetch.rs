@@ -30,7 +30,7 @@ impl Exchange {
             blocks.push(hash);
         }
         if !blocks.is_empty() {
-            cx.send(to, super::Message::Ask { root: self.root, blocks });
+            cx.send(to, super::Message::Request { root: self.root, blocks });
         }
     }
 

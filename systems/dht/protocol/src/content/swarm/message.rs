@@ -14,8 +14,7 @@ use crate::ring::Id;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// Handshake: the sender wants or has the content.
-    #[doc(alias = "handshake")]
-    Hello {
+    Handshake {
         /// The content's root.
         root: Id,
         /// The blocks that the sender has.
@@ -29,21 +28,17 @@ pub enum Message {
     Status {
         /// The content's root.
         root: Id,
-        /// Unchoked: whether the sender uploads to the receiver.
-        #[doc(alias = "unchoked")]
-        serves: bool,
-        /// Interested: whether the receiver has a block that the sender lacks.
-        #[doc(alias = "interested")]
-        wants: bool,
-        /// The number of blocks that the sender has, including `news`.
+        /// Whether the sender uploads to the receiver.
+        unchoked: bool,
+        /// Whether the receiver has a block that the sender lacks.
+        interested: bool,
+        /// The number of blocks that the sender has, including `have`.
         held: u32,
-        /// BitTorrent's `have`: the blocks that the sender has received since its last status message.
-        #[doc(alias = "have")]
-        news: Vec<u32>,
+        /// The blocks that the sender has received since its last status message.
+        have: Vec<u32>,
     },
     /// Request for blocks.
-    #[doc(alias = "request")]
-    Ask {
+    Request {
         /// The content's root.
         root: Id,
         /// The hashes of the requested blocks.
@@ -102,9 +97,9 @@ impl Held {
 impl Message {
     pub(super) const fn root(&self) -> Id {
         match self {
-            Self::Hello { root, .. }
+            Self::Handshake { root, .. }
             | Self::Status { root, .. }
-            | Self::Ask { root, .. }
+            | Self::Request { root, .. }
             | Self::Block { root, .. }
             | Self::Unknown { root, .. } => *root,
         }
@@ -120,16 +115,16 @@ impl Wire for Message {
 
     fn kind(&self) -> &'static str {
         match self {
-            Self::Hello { .. } => "handshake",
+            Self::Handshake { .. } => "handshake",
             Self::Status { .. } => "status",
-            Self::Ask { .. } => "block_request",
+            Self::Request { .. } => "block_request",
             Self::Block { .. } => "block",
             Self::Unknown { .. } => "unknown",
         }
     }
 
     fn mentions(&self, visit: &mut dyn FnMut(PeerId)) {
-        if let Self::Hello { others, .. } | Self::Unknown { others, .. } = self {
+        if let Self::Handshake { others, .. } | Self::Unknown { others, .. } = self {
             others.iter().copied().for_each(visit);
         }
     }

@@ -206,24 +206,27 @@ impl Protocol for Swarm {
         let root = message.root();
         let Some(exchange) = self.exchanges.get_mut(&root) else {
             let others = match message {
-                Message::Hello { .. } => self.rendezvous.announce(root, from, cx.now, &mut cx.rng),
+                Message::Handshake { .. } => self.rendezvous.announce(root, from, cx.now, &mut cx.rng),
                 _ => Vec::new(),
             };
-            if matches!(message, Message::Hello { asks: true, .. } | Message::Status { .. } | Message::Ask { .. }) {
+            if matches!(
+                message,
+                Message::Handshake { asks: true, .. } | Message::Status { .. } | Message::Request { .. }
+            ) {
                 cx.send(from, Message::Unknown { root, others });
             }
             return;
         };
-        if matches!(&message, Message::Hello { held, .. } if *held != Held::Nothing) {
+        if matches!(&message, Message::Handshake { held, .. } if *held != Held::Nothing) {
             self.wanted.add_holder_of(root, from);
         }
         let heard = match message {
-            Message::Hello { held, asks, others, .. } => exchange.handle_hello(cx, from, held, asks, others),
-            Message::Status { serves, wants, held, news, .. } => {
-                exchange.handle_status(cx, from, (serves, wants), held, &news)
+            Message::Handshake { held, asks, others, .. } => exchange.handle_hello(cx, from, held, asks, others),
+            Message::Status { unchoked, interested, held, have, .. } => {
+                exchange.handle_status(cx, from, (unchoked, interested), held, &have)
             }
             Message::Block { hash, bytes, .. } => exchange.handle_block(cx, from, hash, bytes.0),
-            Message::Ask { blocks, .. } => {
+            Message::Request { blocks, .. } => {
                 self.upload.enqueue(from, root, &blocks, exchange.request_limit(from));
                 self.upload.flush(cx, &mut self.exchanges);
                 Ok(())

@@ -86,7 +86,11 @@ impl Dht {
                 let to: SmallVec<PeerId, 4> = call.next().take(count).collect();
                 call.asked += to.len();
                 for peer in to {
-                    self.send_or_handle(cx, peer, Message::Keep { call: (cx.me, ticket), key, copy: copy.clone() });
+                    self.send_or_handle(
+                        cx,
+                        peer,
+                        Message::Replicate { call: (cx.me, ticket), key, copy: copy.clone() },
+                    );
                 }
                 return;
             }
@@ -95,7 +99,7 @@ impl Dht {
         if let Some(&replica) = call.answered.first() {
             let to: Vec<PeerId> = call.next().take(missing).collect();
             call.asked += to.len();
-            return self.send_or_handle(cx, replica, Message::Spread { ticket, key, to });
+            return self.send_or_handle(cx, replica, Message::ReplicateTo { ticket, key, to });
         }
         let Some(writer) = call.next().next() else { return };
         call.asked += 1;
@@ -116,7 +120,7 @@ impl Dht {
             let failure = match call.stage {
                 _ if call.is_unsure => Failure::Unavailable,
                 Stage::Locating => Failure::NotLocated,
-                _ => Failure::TooFew { answered: call.answered.len(), needed },
+                _ => Failure::NoQuorum { answered: call.answered.len(), needed },
             };
             return self.finish(cx, ticket, |_| Err(failure));
         }
@@ -239,7 +243,7 @@ impl Dht {
             // Read repair: send the merged versions to the stale replicas.
             let (key, copy) = (call.key, ReplicaState { versions: call.found.clone(), now: cx.now });
             for peer in stale {
-                self.send_or_handle(cx, peer, Message::Keep { call: (cx.me, 0), key, copy: copy.clone() });
+                self.send_or_handle(cx, peer, Message::Replicate { call: (cx.me, 0), key, copy: copy.clone() });
             }
         }
         let now = cx.now;
@@ -261,7 +265,7 @@ impl Dht {
     }
 
     pub(in crate::dht) fn handle_write_refusal(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64) {
-        let failure = if ticket & OVER_QUOTA == 0 { Failure::Crowded } else { Failure::Quota };
+        let failure = if ticket & OVER_QUOTA == 0 { Failure::TooManySiblings } else { Failure::Quota };
         let ticket = ticket & !OVER_QUOTA;
         let was_asked =
             |call: &&Call| call.stage == Stage::Writing && call.nodes.iter().any(|node| node.peer() == from);
@@ -336,7 +340,7 @@ fn content(versions: &Versions, now: Instant) -> Content {
     values.dedup();
     match (values.is_empty(), seen.is_empty() && versions.signed().is_none()) {
         (true, true) => Content::Missing,
-        (true, false) => Content::Deleted { seen },
+        (true, false) => Content::Tombstone { seen },
         (false, _) => Content::Values { values, seen },
     }
 }

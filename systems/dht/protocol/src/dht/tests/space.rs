@@ -3,8 +3,8 @@
 use super::*;
 
 impl Table {
-    fn put_block(&mut self, block: &str, keep_for: Option<Duration>) -> Id {
-        let options = Options { keep_for, ..Options::default() };
+    fn put_block(&mut self, block: &str, ttl: Option<Duration>) -> Id {
+        let options = Options { ttl, ..Options::default() };
         let heard = self.ask(1, Request::PutBlock { call: 0, block: block.into(), options });
         assert!(matches!(heard[..], [Indication::Done { result: Ok(_), .. }]), "{heard:?}");
         Id::of(block.as_bytes())

@@ -63,7 +63,7 @@ impl DisjointPathLookup {
 
     /// Handles the response to a query sent to `from`. `place` is the virtual node that actually responded.
     pub fn hear(&mut self, from: Node, place: u16, step: Step) -> Next {
-        let responder = if place == from.place() { from } else { Node::new(from.peer(), place) };
+        let responder = if place == from.virtual_node() { from } else { Node::new(from.peer(), place) };
         self.answered(from, |path_lookup| path_lookup.hear(responder, step))
     }
 

@@ -43,12 +43,12 @@ rumormill_service::error_responses! {
 impl From<RingError> for Problem {
     fn from(error: RingError) -> Self {
         let status = match &error {
-            RingError::Failed(Failure::Crowded) => StatusCode::CONFLICT,
+            RingError::Failed(Failure::TooManySiblings) => StatusCode::CONFLICT,
             RingError::Pass(_) | RingError::Expelled(_) | RingError::Failed(Failure::Authors) => StatusCode::FORBIDDEN,
             RingError::IsOpen => StatusCode::CONFLICT,
             RingError::Failed(Failure::Quota) => StatusCode::INSUFFICIENT_STORAGE,
             RingError::Failed(Failure::Large) => StatusCode::PAYLOAD_TOO_LARGE,
-            RingError::Failed(Failure::TooFew { .. } | Failure::NotLocated)
+            RingError::Failed(Failure::NoQuorum { .. } | Failure::NotLocated)
             | RingError::Late(_)
             | RingError::Lost(_) => StatusCode::GATEWAY_TIMEOUT,
             RingError::Refused(_) => StatusCode::UNPROCESSABLE_ENTITY,

@@ -66,7 +66,7 @@ pub(super) async fn map(
             [Value::Content { root, .. }] => Input::Blocks(*root),
             _ => return Err(Problem::bad("key", format!("{name} has conflicting values; name one by its hash"))),
         },
-        Content::Deleted { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was deleted"))),
+        Content::Tombstone { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was deleted"))),
         Content::Missing => Input::Blocks(key),
     };
     if let Input::Blocks(root) = input {

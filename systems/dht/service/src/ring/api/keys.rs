@@ -142,7 +142,7 @@ pub(super) async fn read(
         Content::Values { values, .. } => {
             return Err(Problem::bad("nth", format!("the key has {} values, numbered from 0", values.len())));
         }
-        Content::Deleted { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was deleted"))),
+        Content::Tombstone { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was deleted"))),
         // The key has no value, but it may be the root hash of stored content, so try that.
         Content::Missing => (Value::Content { root: key, length: 0 }, 1),
     };
@@ -347,7 +347,7 @@ pub(super) async fn delete(
             }
             node.delete(key_of(&name)).await?;
         }
-        Content::Deleted { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was already deleted"))),
+        Content::Tombstone { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was already deleted"))),
         Content::Missing if name.parse::<Id>().is_ok() && node.block(key_of(&name)).await?.is_some() => {
             node.delete(key_of(&name)).await?;
         }

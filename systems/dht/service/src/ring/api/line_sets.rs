@@ -43,7 +43,7 @@ pub(super) async fn add(
             return Ok(StatusCode::NO_CONTENT);
         }
     }
-    Err(RingError::Failed(Failure::Crowded).into())
+    Err(RingError::Failed(Failure::TooManySiblings).into())
 }
 
 /// Merges `lines` and the key's concurrent values into one value. Returns false if the key has too many such values.
@@ -52,7 +52,7 @@ async fn merge(node: &Node, key: Id, lines: &[u8]) -> Result<bool, Problem> {
         || Problem::new(StatusCode::PAYLOAD_TOO_LARGE, format!("the value may have at most {BYTES_MAX} bytes"));
     let (values, seen) = match node.get(key).await? {
         Content::Values { values, seen } => (values, seen),
-        Content::Deleted { seen } => (Vec::new(), seen),
+        Content::Tombstone { seen } => (Vec::new(), seen),
         Content::Missing => Default::default(),
     };
     let mut all = lines.to_vec();
@@ -81,7 +81,7 @@ async fn merge(node: &Node, key: Id, lines: &[u8]) -> Result<bool, Problem> {
         _ => Value::Bytes(text.into()),
     };
     match node.put_after(key, value, Some(seen)).await {
-        Err(RingError::Failed(Failure::Crowded)) => Ok(false),
+        Err(RingError::Failed(Failure::TooManySiblings)) => Ok(false),
         written => Ok(written.map(|()| true)?),
     }
 }

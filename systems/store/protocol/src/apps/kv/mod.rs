@@ -22,7 +22,7 @@
 //! **Conditional updates** and [`Update::Clear`] are evaluated once, against the current state. They converge only if
 //! every replica executes them in timestamp order, so front ends make them immediate ([`Application::least_order`]).
 //!
-//! **Cost.** A key that was not written recently holds only its value. Until compaction ([`Application::settle`])
+//! **Cost.** A key that was not written recently holds only its value. Until compaction ([`Application::compact`])
 //! establishes that no older update can arrive, a string write keeps its timestamp, a deletion keeps a tombstone with
 //! its timestamp, and each increment or write to a hash or set keeps 48 bytes. Writes take logarithmic time in any
 //! order, unless the key has uncompacted writes of two kinds and a removal, which forces a replay.
@@ -67,7 +67,7 @@ pub use options::{Deadline, ExpireIf, Put};
 /// Maximum number of keys that one [`Query::Scan`] visits.
 pub const MAX_SCAN: u32 = 10_000;
 
-/// The approximate maximum number of writes that one call of [`Application::settle`] compacts.
+/// The approximate maximum number of writes that one call of [`Application::compact`] compacts.
 const MAX_COMPACTED: usize = 20_000;
 
 /// A key-value store.
@@ -135,7 +135,7 @@ impl Application for KeyValue {
         if update.needs_total_order() { Order::Immediate } else { Order::Causal }
     }
 
-    fn settle(&mut self, low_watermark: u64, changed: &mut Changed) {
+    fn compact(&mut self, low_watermark: u64, changed: &mut Changed) {
         // Deleting an expired key leaves a tombstone, which the second loop drops.
         for _ in 0..MAX_COMPACTED / 2 {
             let expired =

@@ -38,7 +38,7 @@ pub const MAX_FOUND: usize = 50;
 /// Maximum number of titles that one [`Query::Titles`] returns.
 pub const MAX_TITLES: usize = 100;
 
-/// The maximum number of movies and ratings that one call of [`Application::settle`] examines.
+/// The maximum number of movies and ratings that one call of [`Application::compact`] examines.
 const MAX_COMPACTED: usize = 10_000;
 
 /// The movie ratings application.
@@ -142,7 +142,7 @@ impl Application for Ratings {
         self.answer(query)
     }
 
-    fn settle(&mut self, low_watermark: u64, changed: &mut Changed) {
+    fn compact(&mut self, low_watermark: u64, changed: &mut Changed) {
         for _ in 0..MAX_COMPACTED {
             let Some((_, due)) = self.due.pop_front_if(|(time, _)| *time < low_watermark) else { return };
             let next = match due {

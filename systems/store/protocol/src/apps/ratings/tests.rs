@@ -192,7 +192,7 @@ proptest! {
             prop_assert_eq!(seen(state), expected.clone());
             let mut changed = Changed::default();
             let mut disk = parts(state);
-            state.settle(u64::MAX, &mut changed);
+            state.compact(u64::MAX, &mut changed);
             for key in changed.take() {
                 match state.part(&key) {
                     Some(value) => drop(disk.insert(key, value)),
@@ -214,7 +214,7 @@ proptest! {
             if done >= at {
                 let low_watermark = order[done + 1..].iter().min().map_or(u64::MAX, |&place| place as u64);
                 let before = (seen(&state), state.digest());
-                state.settle(low_watermark, &mut Changed::default());
+                state.compact(low_watermark, &mut Changed::default());
                 prop_assert_eq!((seen(&state), state.digest()), before);
             }
             if restart {
@@ -253,7 +253,7 @@ fn reimport_preserves_user_ratings_and_deletions() {
     assert_eq!(at(&mut state, 2, &data), Answer::Imported { movies: 0, ratings: 0 });
     at(&mut state, 3, &rate(1, 1, 5.0));
     at(&mut state, 4, &delete(2, 1));
-    state.settle(u64::MAX, &mut Changed::default());
+    state.compact(u64::MAX, &mut Changed::default());
     at(&mut state, 5, &data);
     assert_eq!(state.query(&Query::Average(MovieId(1))), average(500, 1));
     let newer = Update::Import { movies: Vec::new(), ratings: vec![row(3, 10, 1.0), row(3, 11, 4.0), row(3, 9, 2.0)] };

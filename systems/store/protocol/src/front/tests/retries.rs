@@ -39,7 +39,7 @@ fn only_unanswered_calls_and_later_queries_are_resent() {
 #[test]
 fn a_call_that_times_out_has_an_unknown_outcome() {
     let mut harness = Harness::new();
-    harness.submit(vec![set(1, 7), ClientCall { patience: millis(250), ..set(2, 8) }]);
+    harness.submit(vec![set(1, 7), ClientCall { timeout: millis(250), ..set(2, 8) }]);
     assert_eq!(harness.wait(millis(260)).answered(), [(2, Err(Failure::Unknown))]);
     let output = harness.wait(millis(800));
     assert_eq!(output.answered(), [(1, Err(Failure::Unknown))]);
@@ -50,7 +50,7 @@ fn a_call_that_times_out_has_an_unknown_outcome() {
 #[test]
 fn a_session_continues_after_a_failed_call() {
     let mut harness = Harness::new();
-    harness.submit(vec![ClientCall { patience: millis(50), ..set(1, 7) }]);
+    harness.submit(vec![ClientCall { timeout: millis(50), ..set(1, 7) }]);
     assert!(harness.submit(vec![set(2, 7)]).sent().is_empty());
     let output = harness.wait(millis(60));
     assert_eq!(output.answered(), [(1, Err(Failure::Unknown))]);
@@ -112,7 +112,7 @@ fn zero_timeout_tries_each_replica_once_in_order() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![set(1, 7)]).only().1.calls.clone();
     harness.refuse(1, &calls, Refusal::Offline);
-    let output = harness.submit(vec![ClientCall { patience: Duration::ZERO, ..set(2, 8) }]);
+    let output = harness.submit(vec![ClientCall { timeout: Duration::ZERO, ..set(2, 8) }]);
     let (to, calls) = output.only();
     assert_eq!(to, 1, "the fixed order ignores earlier refusals");
     let calls = calls.calls.clone();
@@ -125,7 +125,7 @@ fn zero_timeout_tries_each_replica_once_in_order() {
 #[test]
 fn zero_timeout_tries_each_unresponsive_replica_once() {
     let mut harness = Harness::new();
-    harness.submit(vec![ClientCall { patience: Duration::ZERO, ..set(2, 8) }]);
+    harness.submit(vec![ClientCall { timeout: Duration::ZERO, ..set(2, 8) }]);
     assert_eq!(harness.wait(millis(100)).to(), 2);
     assert_eq!(harness.wait(millis(100)).to(), 3);
     assert_eq!(harness.wait(millis(100)).answered(), [(2, Err(Failure::Unknown))]);
@@ -244,7 +244,7 @@ fn non_members_are_tried_when_all_known_members_refuse() {
     replies.replicas = Some(Replicas { version: 1, members: vec![PeerId(2)] });
     harness.reply(1, replies);
     let mut asked = BTreeMap::new();
-    let mut output = harness.submit(vec![ClientCall { patience: Duration::from_secs(5), ..get(1, 7) }]);
+    let mut output = harness.submit(vec![ClientCall { timeout: Duration::from_secs(5), ..get(1, 7) }]);
     for _ in 0..20 {
         let sent: Vec<_> = output.sent().into_iter().map(|(to, calls)| (to, calls.calls.clone())).collect();
         for (to, calls) in sent {

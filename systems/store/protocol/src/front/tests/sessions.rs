@@ -150,9 +150,9 @@ fn retired_incarnations_in_a_label_are_replaced_by_their_count() {
     harness.answer(1, &calls, &label(&[(4, 2), (5, 9)]));
     let calls = harness.submit(vec![set(2, 7)]).only().1.calls.clone();
     let slot = |replica| Slot { replica: PeerId(replica), incarnation: 0 };
-    let ended =
+    let retired =
         [(4, 3), (5, 8)].map(|(replica, last)| RetiredIncarnation { slot: slot(replica), last, nth: replica + 10 });
-    harness.reply(1, Replies { ended: ended.to_vec(), ..answers(&calls, &label(&[(1, 1)])) });
+    harness.reply(1, Replies { retired: retired.to_vec(), ..answers(&calls, &label(&[(1, 1)])) });
     let sent = harness.submit(vec![set(3, 7)]).only().1.labels[0].clone();
     let expected = [(Slot::RETIRED, 14), (slot(1), 1), (slot(5), 9)].into_iter().collect::<Timestamp>();
     assert_eq!(sent, expected, "the lost updates of stream 5 stay, so that the replica can refuse the call");

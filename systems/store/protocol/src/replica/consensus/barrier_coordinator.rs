@@ -287,7 +287,7 @@ impl<A: Application> Replica<A> {
             return true;
         }
         for &peer in &missing {
-            cx.send(peer, Message::Stop(barrier));
+            cx.send(peer, Message::BeginBarrier(barrier));
         }
         let (stop_reports, began_at, known) = (BTreeMap::new(), cx.now, self.known_streams());
         if let Some(coordinator) = self.consensus.coordinator.as_deref_mut() {
@@ -399,7 +399,7 @@ impl<A: Application> Replica<A> {
         let absent = match &coordinator.active {
             Some(active) if !active.is_proposed => {
                 for &peer in &active.missing {
-                    cx.send(peer, Message::Stop(active.barrier));
+                    cx.send(peer, Message::BeginBarrier(active.barrier));
                 }
                 let is_over = cx.now.since(active.began_at) >= timeout;
                 is_over.then(|| active.missing.first().copied().unwrap_or(cx.me))

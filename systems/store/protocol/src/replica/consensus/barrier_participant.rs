@@ -129,7 +129,7 @@ impl<A: Application> Replica<A> {
         if self.consensus.stop.as_ref().is_some_and(|stop| stop.barrier == barrier && stop.until.is_none()) {
             self.send_all_to_primary(cx, from);
             let (held, time) = (self.log.held().clone(), self.latest_time);
-            cx.send(from, Message::Stopped { round: barrier, line: self.own_slot, held, time });
+            cx.send(from, Message::BarrierAck { barrier, incarnation: self.own_slot, held, time });
         }
         self.finish(cx);
     }

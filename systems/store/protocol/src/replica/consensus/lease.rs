@@ -25,7 +25,7 @@ impl<A: Application> Replica<A> {
     pub(super) fn ask_for_lease(&self, cx: &mut Context<'_, Store<A>>) {
         let primary = self.consensus.primary().filter(|&primary| primary != cx.me);
         if let (Some(primary), Some(_)) = (primary, cx.config.lease) {
-            cx.send(primary, Message::Alive { at: cx.now, is_answer: false });
+            cx.send(primary, Message::Lease { at: cx.now, is_answer: false });
         }
     }
 
@@ -42,7 +42,7 @@ impl<A: Application> Replica<A> {
         let leads = heard_at.is_some_and(|heard_at| cx.now.since(heard_at) < cx.config.consensus.timeout);
         if leads && self.consensus.cursor.replicas.members.contains(&from) {
             self.consensus.last_heard.insert(from, cx.now);
-            cx.send(from, Message::Alive { at, is_answer: true });
+            cx.send(from, Message::Lease { at, is_answer: true });
         }
     }
 

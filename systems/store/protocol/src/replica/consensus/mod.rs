@@ -105,11 +105,11 @@ impl<A: Application> Stacks<Raft<LogCommand<A>>> for Store<A> {
     }
 
     fn message(inner: raft::Message<LogCommand<A>>) -> Message<A> {
-        Message::Council(Box::new(inner))
+        Message::Consensus(Box::new(inner))
     }
 
     fn timer(inner: raft::Timer) -> crate::Timer {
-        crate::Timer::Replica(super::Timer::Council(inner))
+        crate::Timer::Replica(super::Timer::Consensus(inner))
     }
 }
 

@@ -15,7 +15,7 @@ fn ask(replicas: &mut [Replica], index: usize, message: Message<Ledger>) -> Vec<
 
 fn admin_result(effects: &Effects) -> Result<(), Refusal> {
     let response = effects.iter().find_map(|effect| match effect {
-        Effect::Send { to: FRONT, message: Message::Told { result, .. } } => Some(*result),
+        Effect::Send { to: FRONT, message: Message::AdminResponse { result, .. } } => Some(*result),
         _ => None,
     });
     response.expect("an admin command is answered")
@@ -71,7 +71,7 @@ fn a_barrier_keeps_blocking_calls_after_a_restart() {
     let effects = replicas[0].message(FRONT, ordered(Order::Immediate, update(id(1, 1), 100)));
     assert_eq!(sent(&effects, "barrier"), 2);
     let stop = effects.iter().find_map(|effect| match effect {
-        Effect::Send { to: PeerId(2), message: message @ Message::Stop(_) } => Some(message.clone()),
+        Effect::Send { to: PeerId(2), message: message @ Message::BeginBarrier(_) } => Some(message.clone()),
         _ => None,
     });
     let stopped = replicas[1].message(PeerId(1), stop.unwrap());
@@ -106,7 +106,7 @@ fn barrier_abort_does_not_resume_a_lagging_replica() {
         });
     };
     apply(&mut replicas[1], 100, LogCommand::Round(Box::new(result)));
-    replicas[1].message(PeerId(1), Message::Stop(barrier(2)));
+    replicas[1].message(PeerId(1), Message::BeginBarrier(barrier(2)));
     apply(&mut replicas[1], 101, LogCommand::Over(barrier(2)));
     assert!(inner(&replicas[1]).is_stopped(), "it lacks an update of replica 3");
     let lacked = record(slot(3), 1, Timestamp::new(), id(1, 1));
@@ -165,7 +165,7 @@ fn an_evicted_replica_is_fenced_on_reconnect() {
         for replica in [&mut *first, &mut *second, &mut *third] {
             replica.now = replica.now + Duration::from_millis(400);
         }
-        let beat = first.timer(crate::Timer::Replica(super::super::Timer::Council(raft::Timer::Beat(1))));
+        let beat = first.timer(crate::Timer::Replica(super::super::Timer::Consensus(raft::Timer::HeartbeatTimeout(1))));
         between(first, second, beat);
     }
     let command = AdminCommand::Evict(PeerId(3));
@@ -308,8 +308,8 @@ fn a_deposed_primary_refuses_pending_immediate_calls() {
     let both = [update(id(1, 1), 103), query(id(2, 1))].map(immediate).to_vec();
     replicas[0].message(FRONT, calls(&Timestamp::new(), both));
     advance_time(&mut replicas, Duration::from_secs(3));
-    let beat = raft::Timer::Beat(1);
-    let effects = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Council(beat)));
+    let beat = raft::Timer::HeartbeatTimeout(1);
+    let effects = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Consensus(beat)));
     let refused = answers(&effects);
     assert_eq!(refused.len(), 2);
     assert!(refused.iter().all(|(reply, _)| reply.result == Err(Refusal::NotPrimary(None))), "{refused:?}");
@@ -326,7 +326,7 @@ fn the_status_reports_an_expired_lease() {
         replicas[1].now = replicas[1].now + span;
         let effects = replicas[1].message(FRONT, Message::Manage { ticket: 1, errand: AdminCommand::Status });
         let status = effects.into_iter().find_map(|effect| match effect {
-            Effect::Send { message: Message::Told { status, .. }, .. } => Some(status),
+            Effect::Send { message: Message::AdminResponse { status, .. }, .. } => Some(status),
             _ => None,
         });
         status.map(|status| (status.fenced, status.out_of_touch))
@@ -349,7 +349,8 @@ fn dependencies_on_two_lost_incarnations_do_not_deadlock() {
     make_primary(&mut replicas, 0);
     for _ in 0..20 {
         advance_time(&mut replicas, Duration::from_millis(500));
-        let effects = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Council(raft::Timer::Beat(1))));
+        let effects =
+            replicas[0].timer(crate::Timer::Replica(super::super::Timer::Consensus(raft::Timer::HeartbeatTimeout(1))));
         deliver(&mut replicas, 0, effects);
         gossip_round(&mut replicas);
     }

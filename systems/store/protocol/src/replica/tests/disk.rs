@@ -16,7 +16,7 @@ fn tick(replica: &mut Replica, span: Duration) -> Effects {
 fn save(replica: &mut Replica) -> Effects {
     let mut effects = Vec::new();
     while inner(replica).active_checkpoint.is_some() {
-        effects.extend(replica.timer(crate::Timer::Replica(super::super::Timer::Save)));
+        effects.extend(replica.timer(crate::Timer::Replica(super::super::Timer::Checkpoint)));
     }
     effects
 }
@@ -75,7 +75,7 @@ fn a_checkpoint_includes_concurrent_updates() {
         number += 1;
         // Write existing and new keys, on both sides of the checkpoint's current position.
         put(&mut replica, number, [1, 255, 100, 5][number as usize % 4]);
-        replica.timer(crate::Timer::Replica(super::super::Timer::Save));
+        replica.timer(crate::Timer::Replica(super::super::Timer::Checkpoint));
     }
     assert!(number > 40, "{number}");
     replica.host.disk.borrow_mut().retain(|(_, key), _| !key.starts_with(b"log/"));
@@ -177,7 +177,7 @@ fn a_chunked_snapshot_is_consistent_despite_concurrent_updates() {
     let (mut pieces, mut extra) = (0, 0);
     // Send each chunk request twice to replica 1, which keeps accepting updates meanwhile.
     while let Some(place) =
-        open.iter().position(|e| matches!(e, Effect::Send { message: Message::WantPiece { .. }, .. }))
+        open.iter().position(|e| matches!(e, Effect::Send { message: Message::RequestSnapshotChunk { .. }, .. }))
     {
         let Effect::Send { message, .. } = open.remove(place) else { panic!("not a chunk request") };
         pieces += 1;
@@ -204,9 +204,10 @@ fn a_chunked_snapshot_is_consistent_despite_concurrent_updates() {
 fn a_snapshot_that_is_taken_again_does_not_continue_the_first() {
     let transfer = |effects: Vec<_>| {
         effects.into_iter().find_map(|effect: Effect<_, _, _>| match effect {
-            Effect::Send { to, message: message @ (Message::WantPiece { .. } | Message::Piece(_)) } => {
-                Some((to, message))
-            }
+            Effect::Send {
+                to,
+                message: message @ (Message::RequestSnapshotChunk { .. } | Message::SnapshotChunk(_)),
+            } => Some((to, message)),
             _ => None,
         })
     };
@@ -257,7 +258,8 @@ fn a_wiped_replica_stays_in_recovery_until_readmission_commits() {
     let effects = reboot(&mut replicas[0]);
     deliver(&mut replicas, 0, effects);
     advance_time(&mut replicas, Duration::from_secs(3));
-    let request_join = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Council(raft::Timer::Patience)));
+    let request_join =
+        replicas[0].timer(crate::Timer::Replica(super::super::Timer::Consensus(raft::Timer::ElectionTimeout)));
     let known = inner(&replicas[1]).consensus.raft.last_index();
     // The replica receives the Raft entry but does not learn that it is committed.
     let (mut open, mut late) = (VecDeque::from([(0, request_join)]), Vec::new());
@@ -265,10 +267,10 @@ fn a_wiped_replica_stays_in_recovery_until_readmission_commits() {
         for effect in effects {
             let Effect::Send { to: PeerId(to @ 1..=3), message } = effect else { continue };
             let decided = |body: &raft::Body<_>| match body {
-                raft::Body::Append { commit, .. } => *commit,
+                raft::Body::AppendEntries { commit, .. } => *commit,
                 _ => 0,
             };
-            if to == 1 && matches!(&message, Message::Council(message) if decided(&message.body) > known + 1) {
+            if to == 1 && matches!(&message, Message::Consensus(message) if decided(&message.body) > known + 1) {
                 late.push(message);
                 continue;
             }

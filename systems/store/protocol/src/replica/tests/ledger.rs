@@ -99,7 +99,7 @@ impl Application for Ledger {
         Answer::Entries(self.pages.get(&key).map_or(Vec::new(), |page| page.entries.keys().copied().collect()))
     }
 
-    fn settle(&mut self, low_watermark: u64, _: &mut Changed) {
+    fn compact(&mut self, low_watermark: u64, _: &mut Changed) {
         self.low_watermark = self.low_watermark.max(low_watermark);
     }
 

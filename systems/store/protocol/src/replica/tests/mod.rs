@@ -183,7 +183,7 @@ fn make_primary(replicas: &mut [Replica], index: usize) {
 /// Fires the election timer of a replica outside the consensus group, so that it sends a join request.
 fn request_join(replicas: &mut [Replica], index: usize) {
     advance_time(replicas, Duration::from_secs(3));
-    let effects = replicas[index].timer(crate::Timer::Replica(super::Timer::Council(raft::Timer::Patience)));
+    let effects = replicas[index].timer(crate::Timer::Replica(super::Timer::Consensus(raft::Timer::ElectionTimeout)));
     deliver(replicas, index, effects);
 }
 

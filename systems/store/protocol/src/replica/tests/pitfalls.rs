@@ -160,7 +160,7 @@ pub(super) fn gossip(from: u64, since: &Timestamp, records: Vec<Record<Ledger>>)
         upto,
         since: since.clone(),
         value: Timestamp::new(),
-        floor: 0,
+        low_watermark: 0,
         time: 0,
         answer: false,
         records: records.into_iter().map(Packed::new).map(std::sync::Arc::new).collect(),

@@ -131,7 +131,7 @@ proptest! {
         prop_assert_eq!(states[0].digest(), states[1].digest());
         prop_assert_eq!(parts(&states[0]), parts(&states[1]));
         for state in &mut states {
-            state.settle(u64::MAX, &mut Changed::default());
+            state.compact(u64::MAX, &mut Changed::default());
             prop_assert_eq!(seen(state), model.0.clone());
             prop_assert!(state.due.is_empty());
             prop_assert!(state.entries.iter().all(|(_, key)| key.is_compact() && key.at(0).is_some()));
@@ -149,7 +149,7 @@ proptest! {
                 // The low watermark is the time of the oldest update that has yet to be executed.
                 let low_watermark = order[done + 1..].iter().map(|&place| updates[place].0).min().unwrap_or(u64::MAX);
                 let before = (seen(&state), state.digest());
-                state.settle(low_watermark, &mut changed);
+                state.compact(low_watermark, &mut changed);
                 prop_assert_eq!((seen(&state), state.digest()), before);
             }
             disk.write(&state, &mut changed);
@@ -170,7 +170,7 @@ proptest! {
             state.update(hlc(updates[place].0), &updates[place].1, &mut Changed::default());
         }
         if let Some((low_watermark, _)) = updates.get(compacted) {
-            state.settle(*low_watermark, &mut Changed::default());
+            state.compact(*low_watermark, &mut Changed::default());
         }
         let mut all: Vec<_> = parts(&state).into_iter().collect();
         rumormill_core::Rng::new(seed).shuffle(&mut all);

@@ -109,7 +109,7 @@ proptest! {
                 let low_watermark =
                     order[done + 1..].iter().map(|&index| updates[index].0).min().unwrap_or(now + 2 * STEP);
                 now = now.max(low_watermark);
-                state.settle(low_watermark, &mut changed);
+                state.compact(low_watermark, &mut changed);
             }
             disk.write(&state, &mut changed);
             if restart {
@@ -120,7 +120,7 @@ proptest! {
         }
         check(&disk.read(), updates.iter(), now)?;
         let end = now + 10_000 * MS;
-        (0..2).for_each(|_| state.settle(end, &mut changed));
+        (0..2).for_each(|_| state.compact(end, &mut changed));
         disk.write(&state, &mut changed);
         check(&state, updates.iter(), end)?;
         prop_assert!(state.due.is_empty() && state.deadlines.is_empty());
@@ -165,7 +165,7 @@ fn digest_includes_deadlines_and_ignores_expired_keys() {
     };
     assert_ne!(with(10).digest_at(5 * MS), with(11).digest_at(5 * MS));
     let mut compacted = with(10);
-    compacted.settle(20 * MS, &mut Changed::default());
+    compacted.compact(20 * MS, &mut Changed::default());
     assert_eq!((compacted.size, with(10).size), (0, 1));
     assert_eq!((compacted.digest_at(20 * MS), compacted.digest()), (with(10).digest_at(20 * MS), with(10).digest()));
 }

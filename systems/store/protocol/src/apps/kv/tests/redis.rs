@@ -104,7 +104,7 @@ fn a_hot_counter_has_bounded_part_size_and_compaction_work() {
     let before = seen(&state);
     let mut calls = 0;
     while !state.due.is_empty() {
-        state.settle(u64::MAX, &mut changed);
+        state.compact(u64::MAX, &mut changed);
         calls += 1;
     }
     assert!(calls >= 2 * count / 20_001, "each call does a bounded amount of work: {calls}");
