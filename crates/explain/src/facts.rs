@@ -182,8 +182,9 @@ impl Facts {
 
 #[test]
 fn the_source_of_a_read_is_the_latest_write_of_its_value_that_may_have_happened() {
-    fn source_of_fifth_call(violation: &str) -> Option<u64> {
-        let mut facts = Facts::new(&Symptom::parse(violation));
+    fn source_of_fifth_call(cited: [u64; 2]) -> Option<u64> {
+        let cited = rumormill_core::facts::Citations(cited.into());
+        let mut facts = Facts::new(&Symptom::Anomaly { kind: String::new(), cited });
         let history = [
             ("write 7", "null"),
             (r#"{"f":"cas","value":[3,7]}"#, r#"{"type":"info"}"#),
@@ -203,6 +204,6 @@ fn the_source_of_a_read_is_the_latest_write_of_its_value_that_may_have_happened(
         }
         facts.source_of(&facts.operations[&5]).map(|write| write.id)
     }
-    assert_eq!(source_of_fifth_call("#4, #5"), Some(2));
-    assert_eq!(source_of_fifth_call("#2, #5"), None);
+    assert_eq!(source_of_fifth_call([4, 5]), Some(2));
+    assert_eq!(source_of_fifth_call([2, 5]), None);
 }

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use nix::errno::Errno;
 use rumormill_core::behaviour::Behaviour;
 use rumormill_core::coverage::hash;
-use rumormill_core::facts::{Refusal, STUCK, Symptom};
+use rumormill_core::facts::{Refusal, STUCK};
 use rumormill_core::{Rng, Wire};
 use rumormill_kernel::driver::{Clocks, Effects, Input};
 use rumormill_kernel::linux::{INIT, JOB_STREAMS, Kernel, Pid, Stop};
@@ -191,8 +191,7 @@ impl Machine {
         program.watch.iter().for_each(|watch| watch.pass_on_calls(kernel, activation.clocks));
         match result {
             Err(Stop::Unsupported(what)) => return Err(self.refusal(&what)),
-            // Hosted code reports the message of its panic or its exception.
-            Err(Stop::Failed(why)) => outcome.failure = Some(Breakdown { symptom: Symptom::parse(&why), why }),
+            Err(Stop::Failed(symptom, why)) => outcome.failure = Some(Breakdown { symptom: *symptom, why }),
             Ok(()) => {}
         }
         self.collect(&mut outcome)?;

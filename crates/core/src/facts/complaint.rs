@@ -161,9 +161,6 @@ impl Symptom {
             return Self::Hang;
         }
         let message = &without_output(message);
-        if let Some(status) = ExitStatus::parse(message) {
-            return Self::Exit { status, reported_at: None, place: Box::default() };
-        }
         let cited = Citations::parse(message);
         match source_location(message) {
             Some(location) => Self::Panic { location, place: Place::parse(message).unwrap_or_default().into(), cited },

@@ -8,9 +8,6 @@ use serde::{Deserialize, Serialize};
 const CRASH_SIGNALS: [(i32, &str); 7] =
     [(4, "SIGILL"), (5, "SIGTRAP"), (6, "SIGABRT"), (7, "SIGBUS"), (8, "SIGFPE"), (11, "SIGSEGV"), (31, "SIGSYS")];
 
-const EXITED: &str = "exited with the code ";
-const KILLED: &str = "was killed by signal ";
-
 /// How a simulated process has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ExitStatus {
@@ -21,15 +18,6 @@ pub enum ExitStatus {
 }
 
 impl ExitStatus {
-    /// Reads its text, in which the kernel's released `Stop::Failed` reports an exit.
-    #[must_use]
-    pub fn parse(text: &str) -> Option<Self> {
-        match text.strip_prefix(EXITED) {
-            Some(code) => code.parse().ok().map(Self::Code),
-            None => text.strip_prefix(KILLED)?.parse().ok().map(Self::Signal),
-        }
-    }
-
     /// Returns the name of the signal, if the process has crashed or aborted.
     #[must_use]
     pub fn crash_signal(self) -> Option<&'static str> {
@@ -40,15 +28,8 @@ impl ExitStatus {
 impl fmt::Display for ExitStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Code(code) => write!(f, "{EXITED}{code}"),
-            Self::Signal(signal) => write!(f, "{KILLED}{signal}"),
+            Self::Code(code) => write!(f, "exited with the code {code}"),
+            Self::Signal(signal) => write!(f, "was killed by signal {signal}"),
         }
-    }
-}
-
-#[test]
-fn a_status_is_read_as_it_is_written() {
-    for status in [ExitStatus::Code(3), ExitStatus::Signal(11)] {
-        assert_eq!(ExitStatus::parse(&status.to_string()), Some(status));
     }
 }

@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use rumormill_core::facts::Site;
+use rumormill_core::facts::{Site, Symptom};
 use rumormill_core::plan::Strike;
 
 use super::{Pid, Tid};
@@ -304,8 +304,8 @@ impl Call {
 /// Why a program cannot go on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Stop {
-    /// It has failed in this way.
-    Failed(String),
+    /// It has failed with this symptom. The text continues a sentence that begins with its host's name.
+    Failed(Box<Symptom>, String),
     /// It has tried this operation, which is not simulated.
     Unsupported(String),
 }

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use nix::libc;
+use rumormill_core::facts::Symptom;
 use rumormill_kernel::linux::{Call, Completion, Guest, Pid, REPORT_STREAM, Step, Stop, Tid, Tracer};
 
 use super::guest::Running;
@@ -177,7 +178,8 @@ impl Harness {
                 return Step::Parked;
             }
             (Step::Spinning, _) if u128::from(now - spinning_since) > self.code.timeout.as_nanos() => {
-                return failed(format!("has been in a loop that changes nothing for {:?}", self.code.timeout));
+                let why = format!("has been in a loop that changes nothing for {:?}", self.code.timeout);
+                return failed(Symptom::Other, why);
             }
             (Step::Spinning, _) => self.spinning.push((thread, spinning_since)),
             _ => {}
@@ -186,8 +188,8 @@ impl Harness {
     }
 }
 
-fn failed(why: String) -> Step {
-    Step::Stopped(Stop::Failed(why))
+fn failed(symptom: Symptom, why: String) -> Step {
+    Step::Stopped(Stop::Failed(Box::new(symptom), why))
 }
 
 /// The result of a request, or the step that the kernel gets instead.
@@ -222,7 +224,8 @@ impl Running<'_> {
                 Err(step) => return step,
             }
         }
-        failed(format!("is in a loop: it logged, published or asked {REQUESTS_MAX} times without a system call"))
+        let why = format!("is in a loop: it logged, published or asked {REQUESTS_MAX} times without a system call");
+        failed(Symptom::Other, why)
     }
 
     fn answer(&mut self, harness: &mut Harness, thread: Tid, request: Request, call: Call) -> Answer {
@@ -253,7 +256,9 @@ impl Running<'_> {
                 if harness.woken_spuriously.contains(&thread) {
                     self.program.add_line(REMARKS, SPURIOUS_WAKE_UP.into());
                 }
-                Err(failed(self.text(process, address, length)?))
+                // The text is the program's own report of its panic or its exception.
+                let report = self.text(process, address, length)?;
+                Err(failed(Symptom::parse(&report), report))
             }
             Request::Refuse => Err(unsupported(self.text(process, address, length)?)),
             Request::Prepared => {
