@@ -209,16 +209,15 @@ impl std::fmt::Display for Value {
 
 /// An error in building a configuration from parameters.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}: {}", self.name(), self.why())]
 #[non_exhaustive]
 pub enum ParameterError {
     /// The protocol needs a parameter that the experiment does not declare.
-    #[error("{name}: the protocol needs this parameter; declare it in the experiment's parameters")]
     Missing {
         /// The parameter's name.
         name: String,
     },
     /// The parameter has the wrong type.
-    #[error("{name}: expected {expected}")]
     Type {
         /// The parameter's name.
         name: String,
@@ -226,13 +225,33 @@ pub enum ParameterError {
         expected: &'static str,
     },
     /// The value is outside the range that the protocol supports.
-    #[error("{name}: {why}")]
     Range {
         /// The parameter's name.
         name: String,
         /// Why the value was rejected.
         why: String,
     },
+}
+
+impl ParameterError {
+    /// Returns the parameter's name.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        let (Self::Missing { name } | Self::Type { name, .. } | Self::Range { name, .. }) = self;
+        name
+    }
+
+    /// Says what is wrong with the parameter.
+    #[must_use]
+    pub fn why(&self) -> String {
+        match self {
+            Self::Missing { .. } => {
+                "the protocol needs this parameter; declare it in the experiment's parameters".into()
+            }
+            Self::Type { expected, .. } => format!("expected {expected}"),
+            Self::Range { why, .. } => why.clone(),
+        }
+    }
 }
 
 impl Parameters {

@@ -204,31 +204,17 @@ fn of_type(name: &str, value: &Value) -> Parameter {
     }
 }
 
-/// Converts a validation error in a branch's faults to a problem that names the offending request field.
+/// Converts a validation error to a problem that names the offending request field. The request's faults follow the
+/// `planned` ones.
 fn fault_problem(error: &SettingsError, planned: usize) -> Problem {
-    let why = error.why();
-    let field = error.field();
-    let Some((index, subfield)) = added_fault_in(field, planned) else {
-        return Problem::field(field, why);
-    };
-    if let Some(parameter) = subfield.strip_prefix(".parameters.") {
-        return Problem::field(parameter, why);
+    match error {
+        SettingsError::Fault { index, error } if *index >= planned => match &**error {
+            SettingsError::Unchangeable { parameter, why, .. } => Problem::field(parameter, why),
+            SettingsError::Parameter { error, .. } => parameter_problem(error),
+            _ => Problem::field(format!("faults[{}]{}", index - planned, error.field()), error.why()),
+        },
+        _ => Problem::field(error.field(), error.why()),
     }
-    // The protocol's message starts with the parameter's name.
-    if subfield.is_empty()
-        && let Some((parameter, why)) = why.split_once(": ")
-    {
-        return Problem::field(parameter, why);
-    }
-    Problem::field(format!("faults[{index}]{subfield}"), why)
-}
-
-/// Splits a field such as `plan.faults[7].peers` into an index among the faults that follow the `planned` ones, and the
-/// rest. Returns `None` for any other field.
-fn added_fault_in(field: &str, planned: usize) -> Option<(usize, &str)> {
-    let (index, subfield) = field.strip_prefix("plan.faults[")?.split_once(']')?;
-    let index = index.parse::<usize>().ok()?.checked_sub(planned)?;
-    Some((index, subfield))
 }
 
 #[cfg(test)]

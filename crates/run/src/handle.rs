@@ -125,10 +125,14 @@ pub enum InjectError {
 
 impl InjectError {
     pub(super) fn of(error: &SettingsError) -> Self {
-        if *error == SettingsError::Ended {
-            return Self::Over;
+        match error {
+            SettingsError::Ended => Self::Over,
+            // A fault for real peers is validated as the only one of a plan.
+            SettingsError::Fault { error, .. } => {
+                Self::Wrong { field: format!("fault{}", error.field()), why: error.why() }
+            }
+            _ => Self::Wrong { field: error.field(), why: error.why() },
         }
-        Self::Wrong { field: error.field().replace("plan.faults[0]", "fault"), why: error.why() }
     }
 }
 

@@ -191,7 +191,7 @@ impl Resolved {
             Err(problem) => return Err(problem.in_file(self.experiment.file()).into()),
         }
         if let Err(error) = protocol.check_settings(&self.settings()) {
-            return Err(Problem::field(settings_field(error.field()), error.why()).into());
+            return Err(Problem::field(settings_field(&error.field()), error.why()).into());
         }
         Ok(())
     }
@@ -341,21 +341,10 @@ pub(super) fn complete_plan(plan: &mut Plan, experiment: &Experiment, protocol: 
 
 /// Converts a protocol's error into a problem with the field of the parameter.
 pub(super) fn parameter_problem(error: &rumormill_core::ParameterError) -> Problem {
-    use rumormill_core::ParameterError::{Missing, Range, Type};
-    match error {
-        Missing { name } | Type { name, .. } | Range { name, .. } => {
-            Problem::field(name, without_field(&error.to_string()))
-        }
-        other => Problem::new(other.to_string()),
-    }
+    Problem::field(error.name(), error.why())
 }
 
 /// Returns the request field to blame for an invalid setting. Plan errors go to `experiment`, which defines the plan.
 fn settings_field(path: &str) -> &str {
     if path.starts_with("plan") { "experiment" } else { path }
-}
-
-/// Strips the `field: ` prefix from a message.
-fn without_field(sentence: &str) -> String {
-    sentence.split_once(": ").map_or(sentence, |(_, rest)| rest).into()
 }

@@ -143,9 +143,13 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         let planned = self.shards[0].timeline.iter().map(|scheduled| (scheduled.at, "plan", &scheduled.fault));
         let mut timeline: Vec<(u64, &str, &Fault)> = planned.chain([(at, "fault", fault)]).collect();
         timeline.sort_by_key(|(at, ..)| *at);
-        let faults = timeline.into_iter().map(|(_, field, fault)| (field.to_string(), fault));
-        Validators::with::<P, _>(&self.shards[0].config, |protocol| protocol.check(&self.settings.parameters, faults))
-            .map(drop)
+        let mut parameters = self.settings.parameters.clone();
+        Validators::with::<P, _>(&self.shards[0].config, |protocol| {
+            for (_, field, fault) in timeline {
+                protocol.check(&mut parameters, field, fault)?;
+            }
+            Ok(())
+        })
     }
 
     /// Like [`Control::advance`], but returns `None` if it was interrupted; see [`Shard::run_unless`].

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Peers, Plan};
-use rumormill_core::{MAX_PEERS, Parameters, Topology};
+use rumormill_core::{MAX_PEERS, ParameterError, Parameters, Topology};
 use serde::{Deserialize, Serialize};
 
 use crate::limits;
@@ -137,10 +137,37 @@ pub enum SettingsError {
         /// A description of the problem and of the allowed values.
         why: String,
     },
+    /// One of the plan's faults is invalid.
+    Fault {
+        /// Its index among them.
+        index: usize,
+        /// What is wrong with it. The path of this error's field starts at the fault, as in `.peers`, or is empty.
+        error: Box<Self>,
+    },
+    /// A fault starts clients, and the protocol has nothing for them to call.
+    NoOperations {
+        /// The path of the fault.
+        field: String,
+        /// What the protocol lacks, in the terms of its language.
+        why: String,
+    },
+    /// A fault sets a parameter that the run does not have, or that cannot change.
+    Unchangeable {
+        /// The path of the fault.
+        field: String,
+        /// The parameter's name.
+        parameter: String,
+        /// Why it cannot be set.
+        why: String,
+    },
+    /// The protocol rejects the parameters that result from a fault.
+    Parameter {
+        /// The path of the fault.
+        field: String,
+        /// The protocol's objection.
+        error: ParameterError,
+    },
 }
-
-/// The reason of [`SettingsError::lacks_operations`].
-const NO_OPERATIONS: &str = "clients need Launch::operation, and Launch::request to parse its text";
 
 impl std::fmt::Display for SettingsError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -163,25 +190,31 @@ impl SettingsError {
             }
             Self::Probability { value, .. } => format!("{value} is not between 0 and 1"),
             Self::Ended => "the run has ended".into(),
-            Self::Value { why, .. } => why.clone(),
+            Self::Value { why, .. } | Self::NoOperations { why, .. } | Self::Unchangeable { why, .. } => why.clone(),
+            Self::Fault { error, .. } => error.why(),
+            Self::Parameter { error, .. } => error.to_string(),
         }
     }
 
-    /// Whether the plan has clients, and the protocol nothing for them to call.
-    #[must_use]
-    pub fn lacks_operations(&self) -> bool {
-        matches!(self, Self::Value { why, .. } if why == NO_OPERATIONS)
+    /// Attributes this error to the plan's fault with this index.
+    fn in_fault(self, index: usize) -> Self {
+        Self::Fault { index, error: Box::new(self) }
     }
 
     /// Returns the path of the invalid field.
     #[must_use]
-    pub fn field(&self) -> &str {
+    pub fn field(&self) -> String {
         match self {
-            Self::Peers { .. } => "peers",
-            Self::Threads { .. } => "threads",
-            Self::Topology { .. } => "topology",
-            Self::Ended => "fault",
-            Self::Probability { field, .. } | Self::Value { field, .. } => field,
+            Self::Peers { .. } => "peers".into(),
+            Self::Threads { .. } => "threads".into(),
+            Self::Topology { .. } => "topology".into(),
+            Self::Ended => "fault".into(),
+            Self::Probability { field, .. }
+            | Self::Value { field, .. }
+            | Self::NoOperations { field, .. }
+            | Self::Parameter { field, .. } => field.clone(),
+            Self::Fault { index, error } => format!("plan.faults[{index}]{}", error.field()),
+            Self::Unchangeable { field, parameter, .. } => format!("{field}.parameters.{parameter}"),
         }
     }
 }

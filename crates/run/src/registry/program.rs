@@ -151,8 +151,8 @@ impl External {
 
     /// For a Python protocol, replaces advice about Rust's `Launch` trait with its Python equivalent.
     fn with_python_advice(&self, mut error: SettingsError) -> SettingsError {
-        if error.lacks_operations()
-            && let SettingsError::Value { why, .. } = &mut error
+        if let SettingsError::Fault { error: cause, .. } = &mut error
+            && let SettingsError::NoOperations { why, .. } = &mut **cause
             && self.program.kind == ProgramKind::Python
         {
             let handler = if self.may_have_machines() {

@@ -32,8 +32,11 @@ impl Settings {
         self.validate()?;
         let mut timeline: Vec<_> = self.plan.faults.iter().enumerate().collect();
         timeline.sort_by_key(|(_, timed)| timed.at);
-        let faults = timeline.into_iter().map(|(index, timed)| (format!("plan.faults[{index}]"), &timed.fault));
-        protocol.check(&self.parameters, faults).map(drop)
+        let mut parameters = self.parameters.clone();
+        for (index, timed) in timeline {
+            protocol.check(&mut parameters, "", &timed.fault).map_err(|error| error.in_fault(index))?;
+        }
+        Ok(())
     }
 }
 
@@ -56,57 +59,65 @@ impl Validators<'_> {
         })
     }
 
-    /// Validates faults in time order, and returns the parameters with all changes applied.
-    pub(crate) fn check<'a>(
-        self,
-        parameters: &Parameters,
-        faults: impl IntoIterator<Item = (String, &'a Fault)>,
-    ) -> Result<Parameters, SettingsError> {
-        let mut now = parameters.clone();
-        for (field, fault) in faults {
-            match fault {
-                Fault::Request { text, .. } if !(self.is_request)(text) => {
-                    let why = format!("\"{text}\" is not a request of this protocol");
-                    return Err(SettingsError::Value { field: format!("{field}.text"), why });
-                }
-                Fault::Nemesis(nemesis) => {
-                    if let Some(text) =
-                        nemesis.requests.iter().find(|text| !(self.is_request)(&text.replace("{peer}", "1")))
-                    {
-                        let why = format!("\"{text}\" is not a request of this protocol");
-                        return Err(SettingsError::Value { field: format!("{field}.requests"), why });
+    /// Validates the fault at the path `field`, and applies its changes to the `parameters` that hold at its time.
+    pub(crate) fn check(self, parameters: &mut Parameters, field: &str, fault: &Fault) -> Result<(), SettingsError> {
+        match fault {
+            Fault::Request { text, .. } if !(self.is_request)(text) => {
+                return Err(not_a_request(format!("{field}.text"), text));
+            }
+            Fault::Nemesis(nemesis) => {
+                for text in &nemesis.requests {
+                    if !(self.is_request)(&text.replace("{peer}", "1")) {
+                        return Err(not_a_request(format!("{field}.requests"), text));
                     }
                 }
-                Fault::Clients(_)
-                    if (self.operation)().is_some_and(|text| !text.is_some_and(|text| (self.is_request)(&text))) =>
-                {
-                    let why = super::NO_OPERATIONS.into();
-                    return Err(SettingsError::Value { field, why });
-                }
-                Fault::When { faults, .. } => {
-                    self.check(&now, faults.iter().map(|timed| (field.clone(), &timed.fault)).collect::<Vec<_>>())?;
-                }
-                Fault::Set { parameters } => {
-                    check_parameter_names(&field, &now, parameters)?;
-                    now.0.extend(parameters.0.clone());
-                    let wrong = |error: ParameterError| SettingsError::Value { field, why: error.to_string() };
-                    (self.check_parameters)(&now).map_err(wrong)?;
-                }
-                _ => {}
             }
+            Fault::Clients(_) if self.lacks_operations() => {
+                let why = "clients need Launch::operation, and Launch::request to parse its text".into();
+                return Err(SettingsError::NoOperations { field: field.into(), why });
+            }
+            Fault::When { faults, .. } => {
+                // The trigger may never fire, so later faults cannot rely on these changes.
+                let mut if_triggered = parameters.clone();
+                for timed in faults {
+                    self.check(&mut if_triggered, field, &timed.fault)?;
+                }
+            }
+            Fault::Set { parameters: changes } => {
+                check_parameter_names(field, parameters, changes)?;
+                parameters.0.extend(changes.0.clone());
+                if let Err(error) = (self.check_parameters)(parameters) {
+                    return Err(SettingsError::Parameter { field: field.into(), error });
+                }
+            }
+            _ => {}
         }
-        Ok(now)
+        Ok(())
     }
+
+    /// Whether the protocol is known to have nothing for clients to call.
+    fn lacks_operations(self) -> bool {
+        match (self.operation)() {
+            Some(Some(text)) => !(self.is_request)(&text),
+            Some(None) => true,
+            None => false,
+        }
+    }
+}
+
+fn not_a_request(field: String, text: &str) -> SettingsError {
+    SettingsError::Value { field, why: format!("\"{text}\" is not a request of this protocol") }
 }
 
 /// Rejects changes to unknown parameters and to the number of peers.
 fn check_parameter_names(field: &str, now: &Parameters, changes: &Parameters) -> Result<(), SettingsError> {
-    changes.0.iter().try_for_each(|(name, value)| {
+    for (name, value) in &changes.0 {
         let why = match now.0.get(name) {
             None => "the run has no such parameter",
             Some(known) if name == "peers" && known != value => "the number of peers of a run cannot change",
-            Some(_) => return Ok(()),
+            Some(_) => continue,
         };
-        Err(SettingsError::Value { field: format!("{field}.parameters.{name}"), why: why.into() })
-    })
+        return Err(SettingsError::Unchangeable { field: field.into(), parameter: name.clone(), why: why.into() });
+    }
+    Ok(())
 }

@@ -33,35 +33,40 @@ impl Settings {
         span("plan.disk.latency", self.plan.disk.latency)?;
         probability("plan.disk.keeps_unsynced", self.plan.disk.keeps_unsynced)?;
         for (index, timed) in self.plan.faults.iter().enumerate() {
-            span(&format!("plan.faults[{index}].at"), timed.at)?;
-            self.check_fault(&format!("plan.faults[{index}]"), &timed.fault)?;
-            self.fits_time_limit(&format!("plan.faults[{index}]"), timed)?;
-            let (name, is_setting) = (timed.fault.name(), timed.fault.is_setting());
-            let is_repeated = || self.plan.faults[..index].iter().any(|earlier| earlier.fault.name() == name);
-            let why = match timed.fault {
-                // A script of a run has one for each pause of its final reads.
-                Fault::Convergence(_) if is_repeated() && !timed.at.is_zero() => continue,
-                _ if is_setting && (!timed.at.is_zero() || is_repeated()) => {
-                    format!("{name}() applies to the whole run; give it once, at time 0")
-                }
-                Fault::FinalReads(_) if is_repeated() => format!("{name}() follows the last fault; give it once"),
-                Fault::HostFormat(version) if version > HOST_FORMAT => {
-                    format!(
-                        "its hosts have format {version}, and this release reads up to {HOST_FORMAT}; upgrade Rumormill"
-                    )
-                }
-                Fault::Convergence(_) if self.plan.final_reads().is_none() => {
-                    format!("{name}() delays the final reads; add at(\"0s\", final_reads())")
-                }
-                Fault::AwaitReady { .. } if is_repeated() => format!("{name}() is about the first start; give it once"),
-                Fault::AwaitReady { .. } if self.plan.churn.is_some() => {
-                    "churn cannot wait until the hosts are ready; use a nemesis instead".into()
-                }
-                _ => continue,
-            };
-            return Err(SettingsError::Value { field: format!("plan.faults[{index}]"), why });
+            self.check_entry(timed, &self.plan.faults[..index]).map_err(|error| error.in_fault(index))?;
         }
         self.plan.churn.as_ref().map_or(Ok(()), |churn| self.churn(churn))
+    }
+
+    /// Validates an entry of the plan that follows the `earlier` ones. The path in the error starts at the entry.
+    fn check_entry(&self, timed: &Timed, earlier: &[Timed]) -> Result<(), SettingsError> {
+        span(".at", timed.at)?;
+        self.check_fault("", &timed.fault)?;
+        self.fits_time_limit(timed)?;
+        let name = timed.fault.name();
+        let is_repeated = || earlier.iter().any(|other| other.fault.name() == name);
+        let why = match timed.fault {
+            // A script of a run has one for each pause of its final reads.
+            Fault::Convergence(_) if is_repeated() && !timed.at.is_zero() => return Ok(()),
+            _ if timed.fault.is_setting() && (!timed.at.is_zero() || is_repeated()) => {
+                format!("{name}() applies to the whole run; give it once, at time 0")
+            }
+            Fault::FinalReads(_) if is_repeated() => format!("{name}() follows the last fault; give it once"),
+            Fault::HostFormat(version) if version > HOST_FORMAT => {
+                format!(
+                    "its hosts have format {version}, and this release reads up to {HOST_FORMAT}; upgrade Rumormill"
+                )
+            }
+            Fault::Convergence(_) if self.plan.final_reads().is_none() => {
+                format!("{name}() delays the final reads; add at(\"0s\", final_reads())")
+            }
+            Fault::AwaitReady { .. } if is_repeated() => format!("{name}() is about the first start; give it once"),
+            Fault::AwaitReady { .. } if self.plan.churn.is_some() => {
+                "churn cannot wait until the hosts are ready; use a nemesis instead".into()
+            }
+            _ => return Ok(()),
+        };
+        Err(SettingsError::Value { field: String::new(), why })
     }
 
     fn topology_fits(&self) -> Result<(), SettingsError> {
@@ -204,14 +209,14 @@ impl Settings {
 
     /// Rejects a time limit that cuts off the nemesis's settling period or the clients' last timeout, because even a
     /// correct protocol would then fail.
-    fn fits_time_limit(&self, field: &str, timed: &Timed) -> Result<(), SettingsError> {
+    fn fits_time_limit(&self, timed: &Timed) -> Result<(), SettingsError> {
         let end = timed.end();
         if end <= self.time_limit || !matches!(timed.fault, Fault::Nemesis(_) | Fault::Clients(_)) {
             return Ok(());
         }
         let (name, limit) = (timed.fault.name(), self.time_limit);
         let why = format!("{name}() needs until {end:?}, but the time limit is {limit:?}; raise that, or shorten it");
-        Err(SettingsError::Value { field: field.into(), why })
+        Err(SettingsError::Value { field: String::new(), why })
     }
 
     fn links(&self, field: &str, from: &Peers, to: &Peers) -> Result<(), SettingsError> {

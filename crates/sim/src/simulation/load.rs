@@ -107,10 +107,17 @@ fn settings(head: &Head, threads: u32) -> Result<Settings, LoadError> {
 fn parameters(head: &Head, protocol: Validators<'_>) -> Result<Parameters, LoadError> {
     let mut timeline: Vec<&(u64, Fault, bool)> = head.timeline.iter().collect();
     timeline.sort_by_key(|(at, ..)| *at);
-    let all = timeline.iter().map(|(_, fault, _)| ("timeline".to_string(), fault));
-    protocol.check(&head.settings.parameters, all)?;
-    let past = timeline.iter().filter(|(_, _, happened)| *happened);
-    Ok(protocol.check(&head.settings.parameters, past.map(|(_, fault, _)| ("timeline".to_string(), fault)))?)
+    let mut in_the_end = head.settings.parameters.clone();
+    for (_, fault, _) in &timeline {
+        protocol.check(&mut in_the_end, "timeline", fault)?;
+    }
+    let mut when_saved = head.settings.parameters.clone();
+    for (_, fault, has_happened) in timeline {
+        if *has_happened {
+            protocol.check(&mut when_saved, "timeline", fault)?;
+        }
+    }
+    Ok(when_saved)
 }
 
 /// Checks that the parts of a saved run are consistent, so that it can continue without a panic.
