@@ -32,7 +32,7 @@ pub use sites::Strike;
 #[doc(hidden)]
 pub use sites::{Hazards, SiteSet, template_of};
 #[doc(hidden)]
-pub use table::Round;
+pub use table::{Round, TableFault, TableFaultKind};
 pub use tactics::{Tactic, Tactics};
 pub use targeting::{Intercept, Messages, Trigger};
 pub use timing::Timing;

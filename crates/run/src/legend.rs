@@ -1,12 +1,13 @@
 //! The sentences under a [`Table`], which the terminal, the report and the lab share.
 
+use rumormill_core::plan::TableFaultKind;
 use rumormill_search::{Effect, Table};
 
-/// The note for each fault whose name is not clear by itself, by the start of the fault's text.
-const FAULTS: [(&str, &str); 3] = [
-    ("unplug ", "unplug: killed without its connections being closed."),
-    ("power off ", "power off: loses what it has not synced."),
-    ("start ", "late: by 10 s."),
+/// The note for each fault whose name is not clear by itself.
+const FAULTS: [(TableFaultKind, &str); 3] = [
+    (TableFaultKind::Unplug, "unplug: killed without its connections being closed."),
+    (TableFaultKind::PowerOff, "power off: loses what it has not synced."),
+    (TableFaultKind::LateStart, "late: by 10 s."),
 ];
 
 /// The note for each effect whose cell is not clear by itself.
@@ -25,8 +26,8 @@ pub fn legend(table: &Table) -> Vec<&'static str> {
             notes.push(note);
         }
     }
-    for (prefix, note) in FAULTS {
-        if table.rows.iter().any(|row| row.fault.starts_with(prefix)) {
+    for (kind, note) in FAULTS {
+        if table.rows.iter().any(|row| row.kind == kind) {
             notes.push(note);
         }
     }

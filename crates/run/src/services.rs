@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use rumormill_core::plan::Round;
+use rumormill_core::plan::TableFault;
 
 /// See [`Runnable::services`](crate::Runnable::services).
 #[derive(Default)]
 pub struct Services {
-    /// The faults of the table, as values of the parameter `fault`.
-    pub(crate) rows: Vec<(Round, String)>,
+    /// The faults of the table.
+    pub(crate) rows: Vec<TableFault>,
     /// Whether the programs bring assertions or test templates, which are meant for random faults.
     pub(crate) has_harness: bool,
     /// Whether the services get no crashes unless the user asks for them, as at Antithesis.

@@ -239,7 +239,7 @@ impl Worker<'_> {
 
     fn run_row(&self, index: usize, output: &mut JobOutput) -> Result<(), String> {
         let rows = &self.search.table_plan.rows;
-        let (_, fault, settings) = &rows[index];
+        let (fault, settings) = &rows[index];
         let mut run = self.search.subject.start(settings, Purpose::Search)?;
         run.shards[0].activity = Some(Box::default());
         if !self.advance_to(&mut run, Instant::MAX) {
@@ -253,7 +253,7 @@ impl Worker<'_> {
             output.totals = Summary { seeds: 0, ..totals_of(&*run) };
         } else {
             output.failure = Some(Failed::of(&self.search.subject, &run, None));
-            failed = Some(fault.as_str());
+            failed = Some(fault.text.as_str());
         }
         output.runs.push(take_coverage(&mut run, Path::of_seed(settings.seed)));
         (self.search.progress)(Progress::Tabled { rows: rows.len(), failed });

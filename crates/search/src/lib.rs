@@ -336,7 +336,7 @@ impl<'a> Search<'a> {
     /// Returns the settings with which a run's seed began. A row of the table has no random faults, so its own settings
     /// are returned.
     pub(crate) fn origin_of(&self, settings: &Settings) -> Settings {
-        let is_row = self.table_plan.rows.iter().any(|(.., row)| row.parameters == settings.parameters);
+        let is_row = self.table_plan.rows.iter().any(|(_, row)| row.parameters == settings.parameters);
         if is_row { settings.clone() } else { self.settings_of(settings.seed) }
     }
 

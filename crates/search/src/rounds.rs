@@ -92,8 +92,8 @@ fn run_rows(
             break;
         }
         let mut jobs = Vec::new();
-        for (index, (round_of_row, ..)) in search.table_plan.rows.iter().enumerate() {
-            if *round_of_row == round {
+        for (index, (fault, _)) in search.table_plan.rows.iter().enumerate() {
+            if fault.round == round {
                 jobs.push(Job::Row { seed: *search.seeds.start(), index });
             }
         }

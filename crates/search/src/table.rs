@@ -8,7 +8,7 @@ use rumormill_core::Duration;
 use rumormill_core::facts::Symptom;
 use rumormill_core::facts::health::Health;
 use rumormill_core::facts::quotation::without_output;
-use rumormill_core::plan::{Fault, Round};
+use rumormill_core::plan::{Fault, Round, TableFault, TableFaultKind};
 use rumormill_core::property::Gap;
 use rumormill_sim::Settings;
 use rumormill_sim::director::Director;
@@ -37,6 +37,9 @@ pub struct Table {
 pub struct Row {
     /// The run's fault, such as `kill db for 2s`. As the experiment's parameter `fault`, this text repeats the run.
     pub fault: String,
+    /// The kind of that fault. It is no part of the JSON form.
+    #[serde(skip)]
+    pub kind: TableFaultKind,
     /// One cell for each service.
     pub cells: Vec<Cell>,
     /// The first line of why the run fails, if it does.
@@ -86,8 +89,8 @@ impl fmt::Display for Cell {
 /// The plan of a [`Table`]: the rows with which a search opens, before it runs its seeds.
 #[derive(Clone, Debug, Default)]
 pub struct TablePlan {
-    /// The round, the text of the fault and the settings of each row.
-    pub rows: Vec<(Round, String, Settings)>,
+    /// The fault and the settings of each row.
+    pub rows: Vec<(TableFault, Settings)>,
     /// Whether the rows leave half of the time budget to the seeds. They do if the services have a test harness.
     pub shares_time: bool,
 }
@@ -100,12 +103,21 @@ impl TablePlan {
             return None;
         }
         let why = "the time ran out before each service had had each fault. Raise --time-budget, or add --table=false";
-        for (round, fault, _) in &self.rows {
-            if *round != Round::Pairs && table.untried.contains(fault) {
+        for (fault, _) in &self.rows {
+            if fault.round != Round::Pairs && table.untried.contains(&fault.text) {
                 return Some(Inconclusive::new(Gap::NoEvidence, why));
             }
         }
         None
+    }
+
+    /// Fills in the kinds of a table's rows, which a shard's file does not store.
+    pub(crate) fn restore_kinds(&self, table: &mut Table) {
+        for row in &mut table.rows {
+            if let Some((fault, _)) = self.rows.iter().find(|(fault, _)| fault.text == row.fault) {
+                row.kind = fault.kind;
+            }
+        }
     }
 }
 
@@ -202,13 +214,13 @@ impl Table {
         let columns: BTreeSet<_> = observed.iter().flat_map(|row| row.cells.keys()).collect();
         let services = columns.iter().map(|(_, name)| name.clone()).collect();
         let mut table = Self { seed, services, ..Self::default() };
-        for (index, (_, fault, _)) in table_plan.rows.iter().enumerate() {
+        for (index, (fault, _)) in table_plan.rows.iter().enumerate() {
             let Some(row) = observed.iter().find(|row| row.index == index) else {
-                table.untried.push(fault.clone());
+                table.untried.push(fault.text.clone());
                 continue;
             };
             let cells = columns.iter().map(|column| row.cells.get(column).copied().unwrap_or_default()).collect();
-            table.rows.push(Row { fault: fault.clone(), cells, failure: row.failure.clone() });
+            table.rows.push(Row { fault: fault.text.clone(), kind: fault.kind, cells, failure: row.failure.clone() });
         }
         table
     }
@@ -222,11 +234,13 @@ impl Table {
 
 #[test]
 fn only_pairs_can_be_missing_from_a_pass_without_a_harness() {
-    let rows = [(Round::Long, "single"), (Round::Pairs, "pair")];
-    let rows = Vec::from(rows.map(|(round, fault)| (round, fault.to_string(), Settings::new(1, 2))));
+    let single = TableFault::new(Round::Long, TableFaultKind::Kill, &["a"], "9s");
+    let pair = TableFault::new(Round::Pairs, TableFaultKind::Kill, &["a", "b"], "2s");
+    let rows = vec![(single, Settings::new(1, 2)), (pair, Settings::new(1, 2))];
+    let (single, pair) = ("kill a for 9s", "kill a and b for 2s");
     let has_gap = |untried: &str, shares_time| {
         let table = Table { untried: vec![untried.into()], ..Table::default() };
         TablePlan { rows: rows.clone(), shares_time }.gap_of(&table).is_some()
     };
-    assert_eq!([has_gap("single", false), has_gap("pair", false), has_gap("single", true)], [true, false, false]);
+    assert_eq!([has_gap(single, false), has_gap(pair, false), has_gap(single, true)], [true, false, false]);
 }

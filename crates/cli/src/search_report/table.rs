@@ -166,7 +166,9 @@ mod tests {
             ],
             "untried": [],
         });
-        console::strip_ansi_codes(&lines(&serde_json::from_value(table).unwrap(), WIDTH).join("\n")).into()
+        let mut table: Table = serde_json::from_value(table).unwrap();
+        table.rows[1].kind = rumormill_core::plan::TableFaultKind::Unplug;
+        console::strip_ansi_codes(&lines(&table, WIDTH).join("\n")).into()
     }
 
     #[test]

@@ -1,4 +1,61 @@
-//! The order in which a search tries the single faults of a Compose file.
+//! The single faults of a Compose file, and the order in which a search tries them.
+
+/// The fault of one row of a table.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TableFault {
+    /// When the row runs.
+    pub round: Round,
+    /// What happens to the services.
+    pub kind: TableFaultKind,
+    /// The names of the services that it hits.
+    pub services: Vec<String>,
+    /// The value of the experiment's parameter `fault` that causes it, such as `kill db for 2s`.
+    pub text: String,
+}
+
+/// What the fault of a table's row does to a service.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum TableFaultKind {
+    /// The row has no fault.
+    #[default]
+    Nothing,
+    /// It is asked to stop.
+    Stop,
+    /// It is killed.
+    Kill,
+    /// It is killed, and its connections are not closed.
+    Unplug,
+    /// It loses power.
+    PowerOff,
+    /// It is paused.
+    Freeze,
+    /// It loses its network.
+    CutOff,
+    /// Its network is slow.
+    Slow,
+    /// It starts after the others.
+    LateStart,
+}
+
+impl TableFault {
+    /// Describes a fault in the words that `compose.star` reads. A late start, like no fault, ignores `length`.
+    #[must_use]
+    pub fn new(round: Round, kind: TableFaultKind, services: &[&str], length: &str) -> Self {
+        let names = services.join(" and ");
+        let text = match kind {
+            TableFaultKind::Nothing => "none".into(),
+            TableFaultKind::Stop => format!("stop {names} for {length}"),
+            TableFaultKind::Kill => format!("kill {names} for {length}"),
+            TableFaultKind::Unplug => format!("unplug {names} for {length}"),
+            TableFaultKind::PowerOff => format!("power off {names} for {length}"),
+            TableFaultKind::Freeze => format!("freeze {names} for {length}"),
+            TableFaultKind::CutOff => format!("cut off {names} for {length}"),
+            TableFaultKind::Slow => format!("slow {names} for {length}"),
+            TableFaultKind::LateStart => format!("start {names} late"),
+        };
+        Self { round, kind, services: services.iter().map(ToString::to_string).collect(), text }
+    }
+}
 
 /// The rounds in which the rows of a table of faults run. Cheap ones come first, in case the time runs out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

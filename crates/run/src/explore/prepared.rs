@@ -109,12 +109,12 @@ impl Prepared {
         // Each row is the first seed's run with the parameter `fault` set, and its round says how early it runs. A test
         // harness is meant for random faults, so with one the rows leave half of the time to the seeds.
         let mut table_plan = TablePlan { rows: Vec::new(), shares_time: services.has_harness };
-        for (round, fault) in services.rows {
+        for fault in services.rows {
             let mut run_request = RunRequest { seed: first_seed, ..first.run_request.clone() };
-            run_request.values.insert("fault".into(), fault.clone().into());
+            run_request.values.insert("fault".into(), fault.text.clone().into());
             let row =
                 Resolved::with_protocol(first.experiment.clone(), None, run_request, &workbench.registry, &*protocol)?;
-            table_plan.rows.push((round, fault, row.settings()));
+            table_plan.rows.push((fault, row.settings()));
             // No seed gets this variant. It is kept so that a failure of the row can be saved.
             variants.add(row);
         }
@@ -195,8 +195,8 @@ impl Prepared {
 
     /// Returns the fault of the table's row that has these settings, or `None` for the settings of a seed.
     pub(super) fn row_of(&self, settings: &Settings) -> Option<String> {
-        let (_, fault, _) = self.table_plan.rows.iter().find(|(.., row)| row.parameters == settings.parameters)?;
-        Some(fault.clone())
+        let (fault, _) = self.table_plan.rows.iter().find(|(_, row)| row.parameters == settings.parameters)?;
+        Some(fault.text.clone())
     }
 
     /// Returns the experiment. All variants have the same one, so any seed will do.

@@ -188,14 +188,14 @@ fn with_current_host_names(fault: &str, saved: Option<&Program>, current: Option
 fn keep_related_rows(prepared: &mut Prepared, fault: &str) {
     let mut services = host_names(prepared.protocol.program());
     services.retain(|service| hits(fault, service));
-    prepared.table_plan.rows.retain(|(round, other, _)| match round {
+    prepared.table_plan.rows.retain(|(other, _)| match other.round {
         Round::Calm => !fault.is_empty(),
-        Round::Pairs => services.len() > 1 && services.iter().all(|service| hits(other, service)),
-        _ => services.iter().any(|service| hits(other, service)),
+        Round::Pairs => services.len() > 1 && services.iter().all(|service| other.services.contains(service)),
+        _ => services.iter().any(|service| other.services.contains(service)),
     });
 }
 
-/// Whether the text of a fault, such as `unplug db`, names this service.
+/// Whether the saved text of a fault, such as `unplug db`, names this service.
 fn hits(fault: &str, service: &str) -> bool {
     fault.split(' ').any(|word| word == service)
 }

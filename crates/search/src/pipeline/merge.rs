@@ -30,7 +30,10 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, deadline: &Deadline<'
     let inconclusive = merged.why_inconclusive(search);
     merged.list_coverage(&search.subject);
 
-    let Merged { mut summary, witnessed, failure, examples, causes, table, .. } = merged;
+    let Merged { mut summary, witnessed, failure, examples, causes, mut table, .. } = merged;
+    if let Some(table) = &mut table {
+        search.table_plan.restore_kinds(table);
+    }
     witnessed.assertions.report_to(&mut summary);
     let mut findings = shrink_all(search, one_of_each_cause(failure, examples), summary.events, deadline).into_iter();
     let finding = findings.next();

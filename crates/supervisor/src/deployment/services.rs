@@ -1,6 +1,6 @@
 //! What the services of a Compose file mean for its search: the rows of its table, its times, and what a pass rests on.
 
-use rumormill_core::plan::Round;
+use rumormill_core::plan::{Round, TableFault, TableFaultKind};
 use rumormill_core::{Duration, Parameters};
 
 use super::Deployment;
@@ -122,9 +122,9 @@ impl Deployment {
         if has_exited { Duration::ZERO } else { turns[number as usize - 1] }
     }
 
-    /// Returns the faults of the table, in the words that `compose.star` reads.
+    /// Returns the faults of the table.
     #[must_use]
-    pub fn rows(&self, parameters: &Parameters) -> Vec<(Round, String)> {
+    pub fn rows(&self, parameters: &Parameters) -> Vec<TableFault> {
         let is_on = |name| parameters.flag(name).unwrap_or(false);
         let is_wanted = is_on("table") && is_on("nemesis") && parameters.text("fault").is_ok_and(str::is_empty);
         if self.own_tests.compose_options.is_none() || !is_wanted {
@@ -133,35 +133,41 @@ impl Deployment {
         let long = format!("{}s", parameters.span("outage").unwrap_or_default().as_secs_f64());
         let has_crashes = is_on("crashes") || is_on("power_cuts");
         let has_network = self.declared.len() > 1;
-        let verbs = [
-            ("stop", has_crashes, true),
-            ("kill", has_crashes, true),
-            ("unplug", has_crashes && has_network, false),
-            ("power off", is_on("power_cuts"), false),
-            ("freeze", true, true),
-            ("cut off", has_network, true),
-            ("slow", has_network, true),
+        // Each kind, whether it is tried, and whether it is also tried for a long time.
+        let kinds = [
+            (TableFaultKind::Stop, has_crashes, true),
+            (TableFaultKind::Kill, has_crashes, true),
+            (TableFaultKind::Unplug, has_crashes && has_network, false),
+            (TableFaultKind::PowerOff, is_on("power_cuts"), false),
+            (TableFaultKind::Freeze, true, true),
+            (TableFaultKind::CutOff, has_network, true),
+            (TableFaultKind::Slow, has_network, true),
         ];
         let mut victims = self.victims(true);
-        let mut rows = vec![(Round::Calm, "none".to_string())];
+        let mut rows = vec![TableFault::new(Round::Calm, TableFaultKind::Nothing, &[], "")];
         for number in self.numbers(false) {
             let host = self.declared(number);
-            for (verb, _, may_last) in verbs.iter().filter(|(_, is_on, _)| *is_on && victims.contains(&number)) {
-                rows.push((Round::Brief, format!("{verb} {} for {BRIEF}", host.name)));
-                rows.extend(may_last.then(|| (Round::Long, format!("{verb} {} for {long}", host.name))));
+            for (kind, is_tried, may_last) in kinds {
+                if !is_tried || !victims.contains(&number) {
+                    continue;
+                }
+                rows.push(TableFault::new(Round::Brief, kind, &[&host.name], BRIEF));
+                if may_last {
+                    rows.push(TableFault::new(Round::Long, kind, &[&host.name], &long));
+                }
             }
             if self.is_plain() && has_network && (victims.contains(&number) || !self.looks_like_test(host)) {
-                rows.push((Round::Brief, format!("start {} late", host.name)));
+                rows.push(TableFault::new(Round::Brief, TableFaultKind::LateStart, &[&host.name], ""));
             }
         }
         // The first of a pair comes back first, so it should be the one that needs the other.
         victims.sort_by_key(|number| std::cmp::Reverse(self.turn_to_fail(*number, false)));
         let hosts = Vec::from_iter(victims.into_iter().map(|number| self.declared(number)));
-        let verb = if has_crashes { "kill" } else { "freeze" };
+        let kind = if has_crashes { TableFaultKind::Kill } else { TableFaultKind::Freeze };
         for (index, first) in hosts.iter().enumerate() {
             for second in &hosts[index + 1..] {
                 if hosts.len() <= ALL_PAIRS_MAX || first.predecessors().any(|name| *name == second.name) {
-                    rows.push((Round::Pairs, format!("{verb} {} and {} for {BRIEF}", first.name, second.name)));
+                    rows.push(TableFault::new(Round::Pairs, kind, &[&first.name, &second.name], BRIEF));
                 }
             }
         }
