@@ -19,4 +19,4 @@ pub use image::Image;
 pub use missing::Missing;
 pub use tree::{Entry, Fifo, Kind};
 #[cfg(feature = "unpack")]
-pub use unpack::{Cache, Cached, write_image};
+pub use unpack::{Cache, Cached, ImageError, write_image};

@@ -8,7 +8,7 @@ use super::configuration::Configuration;
 use super::digest::Digest;
 use super::lookup::{self, Lookup};
 use super::store::{Store, bytes_in};
-use super::transfer;
+use super::{ImageError, transfer};
 use crate::Image;
 
 /// A folder of unpacked images, which any number of processes can use at once.
@@ -61,7 +61,12 @@ impl Cache {
     ///
     /// # Errors
     /// When the image is missing, ambiguous, damaged, too large or not for linux/amd64, or the cache is unusable.
-    pub fn open(&self, reference: &str, folder: &Path, progress: &mut dyn FnMut(&str)) -> Result<Arc<Image>, String> {
+    pub fn open(
+        &self,
+        reference: &str,
+        folder: &Path,
+        progress: &mut dyn FnMut(&str),
+    ) -> Result<Arc<Image>, ImageError> {
         self.with_store(reference, |store| {
             let lookup = Lookup { reference, folder, store, engines: &self.engines, progress, seen: Vec::new() };
             store.load(&lookup.install()?)
@@ -84,7 +89,7 @@ impl Cache {
     /// # Errors
     /// When the image is not in the cache, or the stream cannot be written.
     pub fn export(&self, digest: &str, output: &mut dyn Write) -> Result<(), String> {
-        self.with_store(digest, |store| transfer::export(store, &parse(digest)?, output))
+        Ok(self.with_store(digest, |store| transfer::export(store, &parse(digest)?, output))?)
     }
 
     /// Adds what a trusted [`Cache::export`] wrote, and lists it as `name`. Reads nothing if the image is here.
@@ -97,7 +102,8 @@ impl Cache {
             transfer::import(store, &digest, input)?;
             store.add_name(&digest, name);
             Ok(())
-        })
+        })?;
+        Ok(())
     }
 
     /// The images in the cache, sorted by their names.
@@ -122,12 +128,17 @@ impl Cache {
         Store::clear(&self.folder).map_err(|error| format!("cannot clear the cache {}: {error}", self.folder.display()))
     }
 
-    fn with_store<T>(&self, image: &str, work: impl FnOnce(&Store) -> io::Result<T>) -> Result<T, String> {
-        Store::open(&self.folder).and_then(|store| work(&store)).map_err(|error| {
-            let is_full = matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
-            let advice = if is_full { "; run `rumormill images --clear`, or set RUMORMILL_CACHE" } else { "" };
-            format!("image {image}: {error}{advice}")
-        })
+    fn with_store<T>(&self, image: &str, work: impl FnOnce(&Store) -> io::Result<T>) -> Result<T, ImageError> {
+        let error = match Store::open(&self.folder).and_then(|store| work(&store)) {
+            Ok(result) => return Ok(result),
+            Err(error) => error,
+        };
+        let is_full = matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
+        let mut error = ImageError::from(error).at(format_args!("image {image}"));
+        if is_full {
+            error.what += "; run `rumormill images --clear`, or set RUMORMILL_CACHE";
+        }
+        Err(error)
     }
 }
 

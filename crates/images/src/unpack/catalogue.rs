@@ -10,7 +10,7 @@ use super::archive::Archive;
 use super::configuration::{Configuration, PLATFORM, other_platform, parse_json};
 use super::digest::Digest;
 use super::limits::{self, Limit};
-use super::{at, damaged};
+use super::{ImageError, at, damaged};
 
 pub const DOCKER_MANIFEST: &str = "manifest.json";
 const OCI_INDEX: &str = "index.json";
@@ -26,7 +26,7 @@ pub struct Offer {
     /// The digests by which `NAME@DIGEST` can refer to it.
     pub manifests: Vec<Digest>,
     /// An error matters only if this image is chosen.
-    pub parts: Result<Parts, String>,
+    pub parts: Result<Parts, ImageError>,
 }
 
 /// The members of an archive that make up an image.
@@ -103,7 +103,7 @@ pub fn read(archive: &Archive) -> io::Result<Vec<Offer>> {
             reader.manifests.spend(1)?;
             let parts = reader.parts(manifest.config, manifest.layers.unwrap_or_default());
             let names = manifest.repo_tags.unwrap_or_default();
-            offers.push(Offer { names, manifests: Vec::new(), parts: parts.map_err(|error| error.to_string()) });
+            offers.push(Offer { names, manifests: Vec::new(), parts: parts.map_err(ImageError::from) });
         }
     }
     if archive.has(OCI_INDEX) {
@@ -112,7 +112,7 @@ pub fn read(archive: &Archive) -> io::Result<Vec<Offer>> {
         for descriptor in descriptors.into_iter().filter(|descriptor| !descriptor.is_attestation()) {
             let name = NAME_ANNOTATIONS.iter().find_map(|key| descriptor.annotation(key)).cloned();
             let mut manifests = Vec::from_iter(Digest::parse(&descriptor.digest));
-            let parts = reader.follow(&descriptor, limits::NESTING, &mut manifests).map_err(|error| error.to_string());
+            let parts = reader.follow(&descriptor, limits::NESTING, &mut manifests).map_err(ImageError::from);
             offers.push(Offer { names: name.into_iter().collect(), manifests, parts });
         }
     }

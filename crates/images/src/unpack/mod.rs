@@ -6,6 +6,7 @@ mod catalogue;
 mod configuration;
 mod digest;
 mod engine;
+mod error;
 mod layer;
 mod limits;
 mod lookup;
@@ -23,6 +24,7 @@ use std::fmt::Display;
 use std::io;
 
 pub use cache::{Cache, Cached};
+pub use error::ImageError;
 pub(crate) use store::Lock;
 pub use writing::write_image;
 
@@ -31,10 +33,10 @@ type Progress<'a> = &'a mut dyn FnMut(&str);
 
 /// An error about input that is not what its format requires.
 fn damaged(what: impl Display) -> io::Error {
-    io::Error::other(format!("{what}; save the image again"))
+    io::Error::other(ImageError::damage(what))
 }
 
 /// Adds to an error where it happened.
 fn at(place: impl Display) -> impl FnOnce(io::Error) -> io::Error {
-    move |error| io::Error::new(error.kind(), format!("{place}: {error}"))
+    move |error| io::Error::new(error.kind(), ImageError::from(error).at(place))
 }

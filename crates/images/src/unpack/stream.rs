@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::io::{self, BufRead as _, BufReader, Read, Seek, SeekFrom};
 
-use super::damaged;
+use super::ImageError;
 use super::limits::{self, Limit};
 use crate::tree::{names, split};
 
@@ -69,7 +69,7 @@ fn unreadable(error: io::Error) -> io::Error {
         return error;
     }
     let cause = error.to_string();
-    io::Error::new(InvalidData, damaged(format!("truncated or damaged ({})", cause.escape_debug())))
+    io::Error::new(InvalidData, ImageError::damage(format!("truncated or damaged ({})", cause.escape_debug())))
 }
 
 /// Bounds the headers of a tar file, which the `tar` crate would read into memory whatever their size.

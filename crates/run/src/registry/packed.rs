@@ -150,9 +150,11 @@ fn within(folder: &Path, path: &str) -> PathBuf {
 pub fn unpack(pack: &Path, supplier: &Path) -> Result<PathBuf, Problem> {
     let cache = Cache::of_user().map_err(Problem::new)?;
     let path = std::path::absolute(pack).map_err(|error| PackError::Path(error).in_file(pack))?;
-    let image = cache
-        .open(&path.to_string_lossy(), Path::new("/"), &mut |_| {})
-        .map_err(|why| Problem::new(why.replace("save the image again", "ask for the pack again")))?;
+    let image = match cache.open(&path.to_string_lossy(), Path::new("/"), &mut |_| {}) {
+        Ok(image) => image,
+        Err(error) if error.is_damaged => return Err(Problem::new(format!("{}; ask for the pack again", error.what))),
+        Err(error) => return Err(Problem::new(error.what)),
+    };
     let manifest = Manifest::of(&image).map_err(|error| error.in_file(pack))?;
     check_supplier(&manifest, supplier).map_err(|problem| problem.in_file(pack.to_string_lossy()))?;
     let folder = cache.folder().with_file_name("packs").join(image.digest.replace(':', "-"));
@@ -252,7 +254,7 @@ impl Packed {
         let top = Path::new(top);
         let Ok(digest) = fs::read_to_string(top.join(DIGEST)) else { return Ok(None) };
         let cache = Cache::of_user().map_err(LoadError::Image)?;
-        let image = cache.open(&digest, top, &mut |_| {}).map_err(LoadError::Image)?;
+        let image = cache.open(&digest, top, &mut |_| {}).map_err(|error| LoadError::Image(error.into()))?;
         let Manifest { variables, python, secrets, needed_files, .. } = Manifest::of(&image)?;
         let mut installation = Installation::packed(image, variables, python);
         for NeededFile { path, name, .. } in &needed_files {

@@ -129,7 +129,7 @@ impl<'a> Loader<'a> {
     fn open_image(&self, reference: &str, folder: &Path) -> OpenedImage {
         let saved_digest = self.saved.hashes[format!("{IMAGE}{reference}")].as_str();
         if let (Some(packed), Some(digest)) = (self.packed, saved_digest) {
-            return packed.images.open(digest, folder, &mut |_| {});
+            return Ok(packed.images.open(digest, folder, &mut |_| {})?);
         }
         let cache = Cache::of_user()?;
         let why = match cache.open(reference, folder, &mut |progress| (self.note)(progress)) {
@@ -143,7 +143,7 @@ impl<'a> Loader<'a> {
             (self.note)(&format!("using the saved failure's image from the cache, because {why}"));
             return Ok(image);
         }
-        Err(why)
+        Err(why.into())
     }
 
     /// Builds the deployment that a program's arguments describe, with their secrets filled in.

@@ -146,7 +146,7 @@ impl Project {
     }
 
     fn open(&self, reference: &str) -> Result<Arc<Image>, String> {
-        self.cache.open(reference, self.folder.path(), &mut |_| {})
+        Ok(self.cache.open(reference, self.folder.path(), &mut |_| {})?)
     }
 
     fn words(&self, reference: &str) -> String {
