@@ -69,6 +69,8 @@ pub struct Deployment {
     pub(crate) has_power_cuts: bool,
     /// Set for servers, at whose sites a nemesis aims.
     pub(crate) hazards: Option<Hazards>,
+    /// The warning that [`WITHOUT`] leaves out some tactics, if it does.
+    tactics_warning: Option<String>,
     /// Whether each read, write and sync of a server is a fault point.
     has_disk_errors: bool,
     /// What the kernels of the servers ignore.
@@ -101,6 +103,7 @@ impl Deployment {
             former_switch_points: usize::MAX,
             has_power_cuts: false,
             hazards: None,
+            tactics_warning: None,
             has_disk_errors: false,
             mutant: None,
             safeguards: Mutex::default(),
@@ -153,8 +156,12 @@ impl Deployment {
         if let Some(workload) = &mut workload {
             workload.is_of_requests = hosts.iter().any(|host| host.requests.is_some());
         }
-        let mut without: Tactics =
-            std::env::var(WITHOUT).unwrap_or_default().parse().map_err(|why| format!("{WITHOUT}: {why}"))?;
+        let left_out = std::env::var(WITHOUT).unwrap_or_default();
+        let mut without: Tactics = left_out.parse().map_err(|why| format!("{WITHOUT}: {why}"))?;
+        let mut tactics_warning = None;
+        if !without.is_empty() {
+            tactics_warning = Some(format!("{WITHOUT} is set, so a search leaves out `{left_out}`, and may miss bugs"));
+        }
         // A program that checks its own code would see the breakpoints, and be blamed.
         if !crate::has_protection_keys() {
             without.insert(Tactic::StallAtFunction);
@@ -165,6 +172,7 @@ impl Deployment {
             workload,
             has_power_cuts,
             hazards,
+            tactics_warning,
             has_disk_errors: disk_errors,
             mutant: mutant.map(|name| name.parse()).transpose()?,
             own_tests,

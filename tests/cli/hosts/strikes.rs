@@ -109,9 +109,11 @@ fn a_nemesis_makes_a_sync_fail() {
         command.env("RUMORMILL_SEARCH_WITHOUT", without);
         support::finish(command.spawn().unwrap())
     };
-    search("correct", "").expect(0);
+    assert!(!search("correct", "").expect(0).err.contains("RUMORMILL_SEARCH_WITHOUT"));
     search("broken", "").expect(1).expect_stdout(&["the failing disk lost the unsynced writes to /host/table"]);
-    search("broken", "failed-sync,full-disk").expect(0);
+    search("broken", "failed-sync,full-disk")
+        .expect(0)
+        .expect_stderr(&["RUMORMILL_SEARCH_WITHOUT is set", "leaves out `failed-sync,full-disk`"]);
     search("broken", "failed-sink").expect(2).expect_stderr(&["RUMORMILL_SEARCH_WITHOUT", "`failed-sync`"]);
 }
 

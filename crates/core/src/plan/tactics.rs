@@ -62,6 +62,12 @@ impl Tactics {
         self.0 |= 1 << tactic as u32;
     }
 
+    /// Whether it has none.
+    #[must_use]
+    pub const fn is_empty(self) -> bool {
+        self.0 == 0
+    }
+
     /// Whether it has this one.
     #[must_use]
     pub const fn contains(self, tactic: Tactic) -> bool {

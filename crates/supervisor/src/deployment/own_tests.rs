@@ -76,12 +76,13 @@ impl Deployment {
         self.own_tests.needs_checks || self.has_templates()
     }
 
-    /// Returns what a user should know of a Compose file and its templates.
+    /// Returns what a user should know of these programs, and of a search of them.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = self.own_tests.warnings.clone();
         warnings.extend(self.remarks_on_tests());
         warnings.extend(self.mutant_warning());
+        warnings.extend(self.tactics_warning.clone());
         let spared = (1..).zip(&self.declared).filter(|(number, host)| self.only_tests(*number, host));
         let spared = Vec::from_iter(
             spared.filter(|(number, _)| !self.victims(true).contains(number)).map(|(_, host)| host.name.as_str()),
