@@ -26,22 +26,23 @@ impl Prepared {
             findings;
         let mut saver = Saver::new(self, causes, is_cancelled);
         let mut failures = Vec::new();
-        for counterexample in further {
-            failures.push(saver.save_failure(counterexample)?);
-        }
         let mut nondeterminism = None;
+        // The first failure is saved first, since once the time is up, no later one is examined for a mistake.
         match finding {
-            Some(Finding::Counterexample(first)) => failures.insert(0, saver.save_failure(*first)?),
+            Some(Finding::Counterexample(first)) => failures.push(saver.save_failure(*first)?),
             Some(Finding::Nondeterminism { seed, text }) => nondeterminism = Some(Nondeterminism { seed, text }),
             Some(Finding::Invalid { seed, text }) => {
                 let message = format!("seed {seed}: {text}");
-                if failures.is_empty() {
+                if further.is_empty() {
                     return Err(Problem::new(message).into());
                 }
                 // An error would lose the other failures. The invalid seed is still listed among the causes.
                 self.note(&message);
             }
             None => {}
+        }
+        for counterexample in further {
+            failures.push(saver.save_failure(counterexample)?);
         }
 
         let ended_without_failure = failures.is_empty() && nondeterminism.is_none() && !is_cancelled;

@@ -1,11 +1,13 @@
 //! Tests that a search reports each kind of protocol bug with its seed.
 
 use std::collections::HashSet;
+use std::path::Path;
 use std::time::Duration;
 
 use rumormill_core::property::{Peer, Property};
-use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
+use rumormill_core::{Context, Launch, Never, Outcome, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
 use rumormill_experiment::Gallery;
+use rumormill_search::Finding;
 use serde::{Deserialize, Serialize};
 
 use super::*;
@@ -84,12 +86,13 @@ impl Launch for Greeter {
     }
 }
 
-/// Explores seeds 5 to 7, and checks that the saved counterexample reproduces the failure.
-fn explore(bug: &str, check: &str) -> Found {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("greeter.star");
+const STOP: &str = r#"stop = time_limit("1s"),"#;
+
+/// Writes an experiment with this bug and these further arguments, and returns a request for its seeds 5 to 7.
+fn greeter(folder: &Path, bug: &str, arguments: &str) -> (Workbench, SearchRequest) {
+    let file = folder.join("greeter.star");
     let source = format!(
-        r#"experiment(title = "Greeter", about = "", protocol = "greeter", topology = full(), stop = time_limit("1s"), {check}
+        r#"experiment(title = "Greeter", about = "", protocol = "greeter", topology = full(), {arguments}
             parameters = [count("peers", 3, min = 1, help = ""), choice("bug", "{bug}", choices = ["{bug}"], help = "")],
             faults = [at("500ms", heal()), at("2s", heal())])"#
     );
@@ -98,8 +101,13 @@ fn explore(bug: &str, check: &str) -> Found {
     let registry = Registry::new().opaque_protocol::<Greeter>("greeter");
     let workbench = Workbench { gallery: Gallery::new(), registry, peer };
     let run_request = RunRequest::new(file.to_str().unwrap());
-    let request =
-        SearchRequest { threads: 2, failures: folder.path().into(), ..SearchRequest::new(run_request, 5..=7) };
+    (workbench, SearchRequest { threads: 2, failures: folder.into(), ..SearchRequest::new(run_request, 5..=7) })
+}
+
+/// Explores seeds 5 to 7, and checks that the saved counterexample reproduces the failure.
+fn explore(bug: &str, check: &str) -> Found {
+    let folder = tempfile::tempdir().unwrap();
+    let (workbench, request) = greeter(folder.path(), bug, &format!("{STOP} {check}"));
     let cancel = AtomicBool::new(false);
     let found = workbench.search(&request, |_| {}, &cancel).unwrap();
     assert_eq!(found.unsaved, None);
@@ -157,4 +165,21 @@ fn nondeterminism_report_shows_first_divergent_event() {
     let Found { failure, nondeterminism, .. } = explore("hash", "");
     let Nondeterminism { seed, text } = nondeterminism.unwrap();
     assert_eq!((failure, seed, text.matches("at 0ns on peer 1: Sent Plain(").count()), (None, 5, 2), "{text}");
+}
+
+#[test]
+fn a_search_that_is_over_examines_its_first_failure_for_a_mistake() {
+    let folder = tempfile::tempdir().unwrap();
+    // The mistake is the missing stop rule: no peer is ever done.
+    let (workbench, request) = greeter(folder.path(), "none", "");
+    let prepared = workbench.prepare_search(&request).unwrap();
+    let Some(Finding::Counterexample(mut other)) = prepared.search().unwrap().run().finding else {
+        panic!("a run without an end is a failure");
+    };
+    other.report.outcome = Outcome::Failed;
+    let mut findings = prepared.search().unwrap().run();
+    findings.further.push(*other);
+    findings.is_cancelled = true;
+    let error = prepared.conclude(findings).unwrap_err().to_string();
+    assert!(error.contains("it has no stop rule"), "{error}");
 }
