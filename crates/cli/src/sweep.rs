@@ -67,6 +67,9 @@ fn show(swept: &Swept) {
         if !point.failing.is_empty() {
             output::line(&format!("{parameter} = {}: {}", output::unquoted(&point.value), describe_failures(point)));
         }
+        if let Some(error) = &point.error {
+            output::line(&format!("  seed {}: {}", error.seed, error.text));
+        }
     }
 }
 

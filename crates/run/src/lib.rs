@@ -80,7 +80,7 @@ pub use run_request::{Resolved, RunRequest, Speed};
 #[doc(hidden)]
 pub use services::Services;
 pub use start::StartError;
-pub use sweep::{Measure, Point, RUNS_MAX, RunOfSweep, Sweep, Swept};
+pub use sweep::{Measure, Point, RUNS_MAX, RunError, RunOfSweep, Sweep, Swept};
 pub use verify::Verified;
 
 use rumormill_experiment::{Gallery, Problems};

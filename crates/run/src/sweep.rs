@@ -70,8 +70,21 @@ pub struct Point {
     pub outcomes: BTreeMap<&'static str, u64>,
     /// The seeds of the runs that did not complete, in ascending order.
     pub failing: Vec<u64>,
+    /// The [error](RunOfSweep::error) of the first run that has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<RunError>,
     /// The metrics by name.
     pub measures: BTreeMap<String, Measure>,
+}
+
+/// Why a run of a sweep has failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct RunError {
+    /// The run's seed.
+    pub seed: u64,
+    /// Its error.
+    pub text: String,
 }
 
 /// The statistics of one metric across all seeds, for one value of the swept parameter.
@@ -104,6 +117,9 @@ pub struct RunOfSweep {
     pub seed: u64,
     /// Its outcome.
     pub outcome: Outcome,
+    /// Why it has failed, such as the message of a panic.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
     /// The run's metrics, as (name, unit, value).
     pub measures: Vec<(String, &'static str, f64)>,
 }
@@ -189,7 +205,8 @@ impl Workbench {
                 let gauges = if is_measured { Some(Gauges::default()) } else { None };
                 let trial = self.measured_trial(resolved, &resolved.setup, seed, cancel, gauges);
                 let Some(trial) = trial else { continue };
-                let run = RunOfSweep { point, seed, outcome: trial.outcome, measures: measures(resolved, &trial) };
+                let measures = measures(resolved, &trial);
+                let run = RunOfSweep { point, seed, outcome: trial.outcome, error: trial.error, measures };
                 progress(&run);
                 runs.lock().unwrap_or_else(PoisonError::into_inner).push(run);
             }
@@ -264,7 +281,13 @@ impl Point {
     fn of(value: &serde_json::Value, requested: u64, runs: &[&RunOfSweep]) -> Self {
         let mut outcomes = BTreeMap::new();
         let mut values: BTreeMap<String, (&'static str, Vec<f64>)> = BTreeMap::new();
+        let mut error = None;
         for run in runs {
+            if error.is_none()
+                && let Some(text) = &run.error
+            {
+                error = Some(RunError { seed: run.seed, text: text.clone() });
+            }
             *outcomes.entry(run.outcome.name()).or_default() += 1;
             for (name, unit, value) in &run.measures {
                 values.entry(name.clone()).or_insert_with(|| (unit, Vec::new())).1.push(*value);
@@ -276,6 +299,7 @@ impl Point {
             done: runs.len() as u64,
             outcomes,
             failing: runs.iter().filter(|run| run.outcome != Outcome::Completed).map(|run| run.seed).collect(),
+            error,
             measures: values.into_iter().map(|(name, (unit, values))| (name, Measure::of(unit, values))).collect(),
         }
     }
@@ -356,7 +380,13 @@ mod tests {
             points: vec![json!("1 if peerid == 1 else 0"), json!("max(1, \"2\")")],
             seeds: 1..=2,
         };
-        let run = |point, seed, outcome| RunOfSweep { point, seed, outcome, measures: vec![("x".into(), "s", 1.5)] };
+        let run = |point, seed, outcome| RunOfSweep {
+            point,
+            seed,
+            outcome,
+            error: None,
+            measures: vec![("x".into(), "s", 1.5)],
+        };
         let runs = [run(1, 2, Outcome::Completed), run(0, 1, Outcome::TimeLimit)];
         let csv = "messages,seed,outcome,x\n1 if peerid == 1 else 0,1,time-limit,1.5\n\"max(1, \"\"2\"\")\",2,completed,1.5\n";
         assert_eq!(sweep.csv(&runs), csv);

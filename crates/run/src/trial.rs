@@ -28,6 +28,8 @@ const TICK: Duration = Duration::from_millis(20);
 #[derive(Clone, Debug)]
 pub(crate) struct Trial {
     pub(crate) outcome: Outcome,
+    /// Why the run has failed, such as the message of a panic.
+    pub(crate) error: Option<String>,
     pub(crate) virtual_seconds: f64,
     pub(crate) wall_seconds: f64,
     pub(crate) events: u64,
@@ -114,7 +116,7 @@ impl Workbench {
         match catch_panic(|| self.simulate_alone(&resolved, cancel, gauges)) {
             Ok(trial) => trial,
             // A run that panics counts as failed, with no measurements.
-            Err(_) => Some(Trial::of_file(&RunFile::default())),
+            Err(panic) => Some(Trial { error: Some(panic), ..Trial::of_file(&RunFile::default()) }),
         }
     }
 
@@ -169,6 +171,7 @@ impl Trial {
         }
         Self {
             outcome: report.outcome,
+            error: report.failure.clone(),
             virtual_seconds: report.virtual_time.as_secs_f64(),
             wall_seconds: wall.as_secs_f64(),
             events: report.events,
@@ -181,6 +184,7 @@ impl Trial {
     fn of_file(file: &RunFile) -> Self {
         Self {
             outcome: file.outcome.unwrap_or(Outcome::Failed),
+            error: file.error.clone(),
             virtual_seconds: file.virtual_seconds,
             wall_seconds: file.wall_seconds,
             events: file.events,

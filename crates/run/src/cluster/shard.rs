@@ -30,6 +30,7 @@ pub(super) struct StoredRun {
     point: usize,
     seed: u64,
     outcome: Outcome,
+    error: Option<String>,
     measures: Vec<StoredMeasure>,
 }
 
@@ -358,7 +359,7 @@ impl From<RunOfSweep> for StoredRun {
         for (name, unit, value) in run.measures {
             measures.push(StoredMeasure { name, unit: unit.into(), value });
         }
-        Self { point: run.point, seed: run.seed, outcome: run.outcome, measures }
+        Self { point: run.point, seed: run.seed, outcome: run.outcome, error: run.error, measures }
     }
 }
 
@@ -369,6 +370,6 @@ impl From<StoredRun> for RunOfSweep {
             let unit = crate::sweep::UNITS.into_iter().find(|known| *known == unit).unwrap_or_default();
             measures.push((name, unit, value));
         }
-        Self { point: run.point, seed: run.seed, outcome: run.outcome, measures }
+        Self { point: run.point, seed: run.seed, outcome: run.outcome, error: run.error, measures }
     }
 }

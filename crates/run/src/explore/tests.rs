@@ -11,7 +11,7 @@ use rumormill_search::Finding;
 use serde::{Deserialize, Serialize};
 
 use super::*;
-use crate::{PeerCommand, Registry};
+use crate::{PeerCommand, Registry, Sweep};
 
 /// A test protocol in which every peer greets all others. The configuration selects the bug to inject.
 struct Greeter(u32);
@@ -74,7 +74,8 @@ impl Launch for Greeter {
         parameters.text("bug").map(String::from)
     }
 
-    fn peer(_: &String, _: Seat) -> Self {
+    fn peer(bug: &String, _: Seat) -> Self {
+        assert!(bug != "constructor", "no peers");
         Self(0)
     }
 
@@ -182,4 +183,17 @@ fn a_search_that_is_over_examines_its_first_failure_for_a_mistake() {
     findings.is_cancelled = true;
     let error = prepared.conclude(findings).unwrap_err().to_string();
     assert!(error.contains("it has no stop rule"), "{error}");
+}
+
+#[test]
+fn a_sweep_keeps_the_message_of_a_panic() {
+    for (bug, message) in [("panic", "no greetings"), ("constructor", "no peers")] {
+        let folder = tempfile::tempdir().unwrap();
+        let (workbench, SearchRequest { run_request, seeds, .. }) =
+            greeter(folder.path(), bug, &format!("{STOP} check = [],"));
+        let sweep = Sweep { run_request, parameter: "peers".into(), points: vec![3.into()], seeds };
+        let runs = workbench.sweep(&sweep, 1, |_| {}, &AtomicBool::new(false)).unwrap();
+        let error = sweep.summary(&runs, false).points.remove(0).error.unwrap();
+        assert!(error.seed == 5 && error.text.contains(message), "{error:?}");
+    }
 }
