@@ -5,7 +5,7 @@
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rumormill_core::Outcome;
 use rumormill_experiment::{Problem, Problems};
@@ -273,6 +273,7 @@ impl Workbench {
         if !(1..=job.shards).contains(&number) {
             return Err(problem(format!("the job has shards 1 to {}, and no shard {number}", job.shards)));
         }
+        let began = Instant::now();
         let run_request = self.order_of(job, copy, false)?;
         let code = match copy {
             // All copies come from one bundle, so their code cannot differ.
@@ -284,8 +285,9 @@ impl Workbench {
             let runs = self.sweep_strided(&sweep, stride, threads, &|_| progress(), cancel)?;
             Payload::Sweep(runs.into_iter().map(StoredRun::from).collect())
         } else {
-            let prepared = self.prepare_search(&SearchRequest { threads, ..job.search_request(run_request) })?;
-            let search = prepared.search()?.watch(|_| progress(), cancel);
+            let request = SearchRequest { threads, ..job.search_request(run_request) };
+            let prepared = self.prepare_search(&request)?;
+            let search = prepared.search()?.time_budget(request.time_left(began)).watch(|_| progress(), cancel);
             let part = match job.seeds_of(number) {
                 Some(seeds) => search.run_part(seeds),
                 None => Part::default(),
