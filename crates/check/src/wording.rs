@@ -33,7 +33,6 @@ const WORDS: &[(&[&str], &str)] = &[
 ];
 
 /// Returns the predicate of a sentence about the service, if the anomaly is one of our checkers'.
-#[doc(hidden)]
 #[must_use]
 pub fn plain_words(anomaly: &str) -> Option<&'static str> {
     // These only say which kind of order the cycle or the poll needs.

@@ -19,8 +19,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use crate::facts::SiteKind;
 use crate::property::Gap;
 #[doc(hidden)]
 pub use machine::{Ending, Servers, SharedStart, Situation};

@@ -56,8 +56,6 @@ mod usage;
 
 pub use admission::AdmissionPolicy;
 pub use assignment::{Assignment, AssignmentError};
-#[doc(hidden)]
-pub use capability::CapabilityError as PassError;
 pub use capability::{CapabilityChain, CapabilityError, Granted, Invitation, Right};
 pub use contact::{Contact, ContactError};
 pub use frame::fuzz_frame;

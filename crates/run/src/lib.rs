@@ -77,8 +77,7 @@ pub use rumormill_experiment::Mode;
 pub use rumormill_search::{Cause, Cell, Effect, Growth, Row, Table};
 pub use rumormill_sim::subject::code::{CodeReached, FileReached};
 pub use run_request::{Resolved, RunRequest, Speed};
-#[doc(hidden)]
-pub use services::Services;
+use services::Services;
 pub use start::StartError;
 pub use sweep::{Measure, Point, RUNS_MAX, RunError, RunOfSweep, Sweep, Swept};
 pub use verify::Verified;

@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use rumormill_core::facts::{COMMANDS_ENDED, Site};
+use rumormill_core::facts::{COMMANDS_ENDED, Site, SiteKind};
 use rumormill_core::plan::words::span;
-use rumormill_core::plan::{Fault, SiteKind, Strike, Timed};
+use rumormill_core::plan::{Fault, Strike, Timed};
 use rumormill_core::{Instant, Outcome};
 use rumormill_experiment::{Experiment, Problem};
 use rumormill_sim::Settings;

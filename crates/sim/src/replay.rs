@@ -64,7 +64,6 @@ impl<P: Simulate + Clone> Retrace<P> {
 impl<P: ?Sized> Retrace<P> {
     /// Creates a replay of `Q` that copies states with `clone`. If the replay itself is never cloned, `clone` may
     /// return a placeholder of another type.
-    #[doc(hidden)]
     pub fn copying_with<Q: Simulate>(
         config: Q::Config,
         settings: Settings,
@@ -80,7 +79,6 @@ impl<P: ?Sized> Retrace<P> {
 
     /// Runs `Q` from its start up to `until`, and passes its events to `sink`. The `body` of an event that sends a
     /// message is the whole encoded message.
-    #[doc(hidden)]
     pub fn capture<Q: Simulate>(
         config: Q::Config,
         settings: Settings,

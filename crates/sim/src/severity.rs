@@ -1,9 +1,9 @@
 //! Ranks the faults of hosts by severity. A run can have a thousand stalls and one failed sync, and shrinking and
 //! explanations must not lose the sync among the stalls.
 
-use rumormill_core::facts::Site;
 use rumormill_core::facts::fault_points::{DISK_ERROR, SPLIT_WRITE};
-use rumormill_core::plan::{Fault, SiteKind, Strike};
+use rumormill_core::facts::{Site, SiteKind};
+use rumormill_core::plan::{Fault, Strike};
 
 /// The severity of a fault: how much it takes from a host. The most severe comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

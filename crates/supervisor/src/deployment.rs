@@ -199,7 +199,6 @@ impl Deployment {
     }
 
     /// Says whether the jobs [on its supervisors](Self::on_supervisor) call a user's code, which may start programs.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_user_code(self, has_user_code: bool) -> Self {
         Self { has_user_code, ..self }

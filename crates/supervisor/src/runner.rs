@@ -64,7 +64,6 @@ pub(crate) struct Lease {
 
 impl Deployment {
     /// Performs a job on the thread of a supervisor, where runs of this deployment are fastest. They must end within it.
-    #[doc(hidden)]
     pub fn on_supervisor(&self, job: &mut (dyn FnMut() + Send)) {
         let runner = self.runner();
         // Without a thread, its runs will report that.

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use rumormill_core::facts::Site;
-use rumormill_core::plan::{SiteKind, SiteSet};
+use rumormill_core::facts::{Site, SiteKind};
+use rumormill_core::plan::SiteSet;
 use rumormill_kernel::linux::{Completion, Guest, Step, Tid, Tracer};
 
 use super::guest::Running;

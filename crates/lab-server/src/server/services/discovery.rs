@@ -161,7 +161,6 @@ fn parse(text: &str) -> Option<RunningService> {
 ///
 /// # Panics
 /// Panics if a parsed announcement does not survive a serialization round trip.
-#[doc(hidden)]
 pub fn fuzz(bytes: &[u8]) {
     if let Some(service) = std::str::from_utf8(bytes).ok().and_then(parse) {
         assert_eq!(parse(&serde_json::to_string(&service).unwrap_or_default()), Some(service));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use rumormill_core::Rng;
-use rumormill_core::plan::SiteKind::{
+use rumormill_core::facts::SiteKind::{
     self, AfterSync, BeforeSend, BeforeSync, Call, Function, Metadata, Open, Send, Write,
 };
 use rumormill_core::plan::{FaultKind, Strike, Tactic};

@@ -2,7 +2,7 @@
 
 use rumormill_core::Rng;
 use rumormill_core::facts::Site;
-use rumormill_core::plan::SiteKind::{self, AfterSync, BeforeSend, BeforeSync, Call, Function, Metadata, Send, Write};
+use rumormill_core::facts::SiteKind::{self, AfterSync, BeforeSend, BeforeSync, Call, Function, Metadata, Send, Write};
 use rumormill_core::plan::{FaultKind, Hazards, Nemesis, SiteSet, Tactic};
 use rumormill_core::time::nanos;
 

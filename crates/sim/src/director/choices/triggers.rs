@@ -6,7 +6,8 @@
 use std::ops::Range;
 
 use rumormill_core::Rng;
-use rumormill_core::plan::{SiteKind, SiteSet};
+use rumormill_core::facts::SiteKind;
+use rumormill_core::plan::SiteSet;
 
 use super::{Context, Event, Family};
 use crate::draws::{draw, part_of, pick, toss};

@@ -9,7 +9,7 @@ use std::str::FromStr;
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use rumormill_cli::token::is_exposed;
-use rumormill_net::{AdmissionPolicy, CapabilityChain, Identity, PassError, PeerKey, Refusal, Right};
+use rumormill_net::{AdmissionPolicy, CapabilityChain, CapabilityError, Identity, PeerKey, Refusal, Right};
 use serde::{Deserialize, Serialize};
 
 use super::restore::Origin;
@@ -165,8 +165,8 @@ fn store(folder: &Path, pass: &CapabilityChain) -> std::io::Result<()> {
     rumormill_fs::replace(&folder.join(FILE), pass.encode())
 }
 
-impl From<PassError> for RingError {
-    fn from(error: PassError) -> Self {
+impl From<CapabilityError> for RingError {
+    fn from(error: CapabilityError) -> Self {
         Self::Pass(error.to_string())
     }
 }
