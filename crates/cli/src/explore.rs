@@ -172,7 +172,7 @@ impl SearchArgs {
         if mutation.mutate {
             return Mutation { workbench, request: &request, found: &found, interrupt: &interrupt }.report(&reporter);
         }
-        reporter.report(&found)
+        reporter.report(&found, &[])
     }
 
     /// Returns a workbench that loads programs as the options ask, for the search and for the replays of its report.

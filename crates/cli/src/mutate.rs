@@ -59,20 +59,20 @@ impl Mutation<'_> {
             return Err(problem.next("remove `mutant` from the experiment, or search without --mutate").into());
         }
         if !found.causes.is_empty() || found.inconclusive.is_some() || found.cancelled {
-            let exit = reporter.report(found);
+            let exit = reporter.report(found, &[]);
             output::note("no mutant was searched, because the servers must pass first as they are");
             return exit;
         }
         let is_json = reporter.args.json.json;
         if !is_json {
-            reporter.report(found)?;
+            reporter.report(found, &[])?;
         }
         let mutants = self.search_all(!is_json, reporter.budget);
         if let Some(MutantFate::BreaksOriginal { found }) = mutants.last().map(|mutant| &mutant.fate) {
-            return reporter.report_with(found, &mutants);
+            return reporter.report(found, &mutants);
         }
         if is_json {
-            reporter.report_with(found, &mutants)?;
+            reporter.report(found, &mutants)?;
         } else if !mutants.is_empty() {
             self.print_summary(&mutants);
             reporter.add_to_page(found, &mutants)?;

@@ -57,11 +57,6 @@ pub(crate) struct Reporter<'a> {
 }
 
 impl Reporter<'_> {
-    /// Prints the result, writes the files that the options ask for, and returns the exit status.
-    pub(crate) fn report(&self, found: &Found) -> CommandResult {
-        self.report_with(found, &[])
-    }
-
     /// Rewrites the `--report` page of a search that passed, with the results of its mutants.
     pub(crate) fn add_to_page(&self, found: &Found, mutants: &[Mutant]) -> Result<(), crate::Failure> {
         let args = &self.args.findings;
@@ -70,8 +65,9 @@ impl Reporter<'_> {
         self.write_page(found, &findings, None, mutants, path)
     }
 
-    /// Like [`Self::report`], but the JSON document and the page also have the results of `mutants`.
-    pub(crate) fn report_with(&self, found: &Found, mutants: &[Mutant]) -> CommandResult {
+    /// Prints the result, writes the files that the options ask for, and returns the exit status. The JSON document and
+    /// the page also have the results of `mutants`.
+    pub(crate) fn report(&self, found: &Found, mutants: &[Mutant]) -> CommandResult {
         output::notes(&found.snapshot_obstacles);
         if found.code.is_given_up && found.nondeterminism.is_none() {
             output::note(coverage::GIVEN_UP);

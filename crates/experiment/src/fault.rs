@@ -4,21 +4,8 @@ use rumormill_core::plan::Fault;
 
 use super::{Problem, Program, language, program::literal};
 
-/// Parses a fault such as `crash([3, 4])` or `partition(halves())`.
-///
-/// # Errors
-/// Fails unless the text describes exactly one valid fault.
-pub fn read_fault(text: &str) -> Result<Fault, Problem> {
-    match <[_; 1]>::try_from(read_faults(text, "")?) {
-        Ok([fault]) => Ok(fault),
-        Err(faults) => {
-            Err(Problem::field("fault", format!("\"{text}\" describes {} faults; expected one", faults.len())))
-        }
-    }
-}
-
-/// Like [`read_fault`], with the names of the hosts in the source of an `experiment`. One call can give several faults,
-/// as `restart("db", command = ..)` does.
+/// Parses a fault such as `crash([3, 4])` or `partition(halves())`, with the names of the hosts in the source of an
+/// `experiment`. One call can give several faults, as `restart("db", command = ..)` does.
 ///
 /// # Errors
 /// Fails unless the text describes valid faults.
@@ -52,11 +39,10 @@ mod tests {
 
     #[test]
     fn fault_parser_requires_exactly_one_fault() {
-        assert_eq!(read_fault("crash([3, 4])"), Ok(Fault::Crash { peers: Peers::Numbers(vec![3, 4]) }));
-        assert_eq!(read_fault("heal()"), Ok(Fault::Heal));
-        let error_of = |text: &str| read_fault(text).unwrap_err().to_string();
+        assert_eq!(read_faults("crash([3, 4])", ""), Ok(vec![Fault::Crash { peers: Peers::Numbers(vec![3, 4]) }]));
+        assert_eq!(read_faults("heal()", ""), Ok(vec![Fault::Heal]));
+        let error_of = |text: &str| read_faults(text, "").unwrap_err().to_string();
         assert!(error_of("crush(3)").starts_with("fault: \"crush(3)\": "), "{}", error_of("crush(3)"));
         assert!(error_of("7").contains("at() takes a fault"), "{}", error_of("7"));
-        assert!(error_of("heal()), at(\"1s\", heal()").contains("2 faults"));
     }
 }

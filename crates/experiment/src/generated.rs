@@ -92,7 +92,7 @@ impl Experiment {
         setup: &Setup,
     ) -> Result<Self, Problem> {
         let read = |outline: &Self, setup: &Setup| {
-            let written = outline.write_seeded("", &outline.name, &Values::new(), setup, Some(seed));
+            let written = outline.write("", &outline.name, &Values::new(), setup, Some(seed));
             let written = program.iter().fold(written, |it, program| it.naming(program, &path.join("..")));
             Self::read(&outline.name, written.text, Some(path.into()))
         };

@@ -36,7 +36,7 @@ use std::sync::Arc;
 use serde::Serialize;
 
 pub use expression::{Expression, fuzz_expression};
-pub use fault::{read_fault, read_faults};
+pub use fault::read_faults;
 pub use gallery::{Embedded, Entry, Experiments, Gallery, PLANETLAB, read_text};
 pub use mode::Mode;
 pub use parameter::{COUNT_MAX, Kind, Parameter};

@@ -121,7 +121,7 @@ fn experiment_round_trips_through_its_text_form() {
         let experiment = read(&file(arguments)).unwrap();
         let values = Values::from([("peers".to_string(), json!("1_7"))]);
         let setup = experiment.resolve(&values).unwrap();
-        let written = experiment.write("a comment\nof two lines", "it", &values, &setup);
+        let written = experiment.write("a comment\nof two lines", "it", &values, &setup, None);
         let again = read(&written.text).unwrap_or_else(|error| panic!("{error}\n{}", written.text));
         assert_eq!(again.resolve(&Values::new()).unwrap(), setup, "{}", written.text);
         assert_eq!((again.about, again.modes, again.check), (experiment.about, experiment.modes, experiment.check));

@@ -33,14 +33,9 @@ impl Experiment {
 
     /// Formats this experiment as a file, with `values` as its defaults and with the topology, plan and stop condition
     /// of `setup` as literals. `head` becomes a leading comment, and `stem` is the matrix file's base name.
+    /// `seed` becomes the file's default seed.
     #[must_use]
-    pub fn write(&self, head: &str, stem: &str, values: &Values, setup: &Setup) -> Written {
-        self.write_seeded(head, stem, values, setup, None)
-    }
-
-    /// Like [`Experiment::write`], but also sets the file's default seed.
-    #[must_use]
-    pub fn write_seeded(&self, head: &str, stem: &str, values: &Values, setup: &Setup, seed: Option<u64>) -> Written {
+    pub fn write(&self, head: &str, stem: &str, values: &Values, setup: &Setup, seed: Option<u64>) -> Written {
         let mut text: String =
             head.lines().map(|line| format!("# {}\n", rumormill_core::escape::terminal(line))).collect();
         let mut matrix = None;

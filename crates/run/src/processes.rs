@@ -107,7 +107,7 @@ impl Running {
         config.time_limit = setup.stop.time_limit;
         config.until_time_limit = !setup.stop.targets_met;
         config.recording = self.wants_events || !self.file.checks.is_empty();
-        let Some(cluster) = &self.cluster else { return Ok(Supervisor::start(config).await?) };
+        let Some(cluster) = &self.cluster else { return Ok(Supervisor::start(config, Vec::new()).await?) };
         let task = Task::Peers {
             bundle: Bundle::of(experiment, &[])?,
             python: interpreter_of(experiment),
@@ -118,7 +118,7 @@ impl Running {
         for agent in &agents {
             agent.channel.sender.send(&task).await;
         }
-        Ok(Supervisor::start_on(config, agents).await?)
+        Ok(Supervisor::start(config, agents).await?)
     }
 
     /// Injects the requested faults, stops the run if it must stop, and publishes its progress. Returns its time so

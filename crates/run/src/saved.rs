@@ -152,7 +152,7 @@ pub(super) fn save(
         let stem = format!("{name}-seed-{seed}{stage}{suffix}");
         let file = folder.join(format!("{stem}.star"));
         let header = format!("{comment}\n{SAVED_BY}{VERSION}\nrumormill run {}", shell_word(&file.to_string_lossy()));
-        let mut written = failure.write_seeded(&header, &stem, &resolved.run_request.values, &setup, Some(seed));
+        let mut written = failure.write(&header, &stem, &resolved.run_request.values, &setup, Some(seed));
         if let Some(program) = program {
             written = written.naming(program, folder);
         }

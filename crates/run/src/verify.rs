@@ -139,7 +139,7 @@ impl Workbench {
             .ok_or_else(|| Problem::new("the failure's protocol does not support searches, which verify needs"))?;
         let settings = resolved.settings();
         let search = Search::around(subject, case.as_ref(), &settings).threads(run_request.threads);
-        let verification = search.verify(case.as_ref(), Some(&settings), goal);
+        let verification = search.verify(case.as_ref(), Some(&settings), goal, u64::MAX);
         let mut verification = verification.map_err(|why| Problem::new(why).in_file(&run_request.experiment))?;
         if let Some(doubt) = &doubt {
             verification.withdraw(doubt.clone());

@@ -85,22 +85,12 @@ pub struct Goal<'a> {
 
 impl Search<'_> {
     /// Runs a saved failure, its neighbours, and this search. `saved` are the settings of the saved run, or `None` if
-    /// that run does not fit the search's peers.
+    /// that run does not fit the search's peers. `budget` limits the cost of the neighbours.
     ///
     /// # Errors
     /// When the saved run itself cannot be run or judged.
     #[doc(hidden)]
     pub fn verify(
-        self,
-        case: Option<&Case>,
-        saved: Option<&Settings>,
-        goal: &Goal<'_>,
-    ) -> Result<Verification, String> {
-        self.verify_within(case, saved, goal, u64::MAX)
-    }
-
-    /// Like [`Search::verify`], with a limit on the cost of the neighbours.
-    pub(crate) fn verify_within(
         self,
         case: Option<&Case>,
         saved: Option<&Settings>,

@@ -125,16 +125,8 @@ pub fn read(
 /// # Errors
 /// When the input fails or is not an intact backup, or the file cannot be written.
 pub fn save(kind: &str, mut input: impl Read, path: &Path) -> io::Result<u64> {
-    save_with(kind, path, |file| io::copy(&mut input, file).map(drop))
-}
-
-/// Like [`save`], but calls `write` to produce the backup.
-///
-/// # Errors
-/// As for [`save`].
-pub fn save_with(kind: &str, path: &Path, write: impl FnOnce(&mut File) -> io::Result<()>) -> io::Result<u64> {
     rumormill_fs::replace_with(path, rumormill_fs::Access::Private, |file| {
-        write(file)?;
+        io::copy(&mut input, file)?;
         file.rewind()?;
         read(kind, BufReader::new(&*file), |_, _| Ok(()))?;
         Ok(file.metadata()?.len())

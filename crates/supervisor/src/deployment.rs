@@ -116,24 +116,11 @@ impl Deployment {
         }
     }
 
-    /// Reads the arguments of `servers(..)`.
+    /// Reads the arguments of `servers(..)`. `installation` has the files and variables for the hosts without an image.
     ///
     /// # Errors
     /// When the arguments are invalid, or an image cannot be opened.
     pub fn servers(
-        arguments: serde_json::Value,
-        folder: &Path,
-        timeout: Duration,
-        open: OpenImage<'_>,
-    ) -> Result<Arc<Self>, String> {
-        Self::servers_on(Installation::new(folder, &Environment::current()), arguments, folder, timeout, open)
-    }
-
-    /// Like [`Deployment::servers`], with these files and variables for the hosts without an image.
-    ///
-    /// # Errors
-    /// When the arguments are invalid, or an image cannot be opened.
-    pub fn servers_on(
         installation: Installation,
         arguments: serde_json::Value,
         folder: &Path,

@@ -72,7 +72,7 @@ async fn partition_blocks_messages_until_healed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn crashed_peers_restart_with_their_disk_intact_or_wiped() {
-    let mut supervisor = Supervisor::start(probes(100, |_| {})).await.unwrap();
+    let mut supervisor = Supervisor::start(probes(100, |_| {}), Vec::new()).await.unwrap();
     // A peer emits its boot note only after its boot counter is durable, so it is then safe to crash it.
     let trace = until(&mut supervisor, &[&booted(2), &booted(3)]).await;
     supervisor.inject(Fault::Crash { peers: Peers::Numbers(vec![2, 3]) }).await;
@@ -98,7 +98,7 @@ async fn crashed_peers_restart_with_their_disk_intact_or_wiped() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_run_completes_after_a_peer_is_killed() {
-    let mut supervisor = Supervisor::start(flood(5, 100, |_| {})).await.unwrap();
+    let mut supervisor = Supervisor::start(flood(5, 100, |_| {}), Vec::new()).await.unwrap();
     let processes = supervisor.remote().processes();
     let (victim, peers) = processes[2].clone();
     let number = PeerId(peers[0].into());
@@ -123,9 +123,13 @@ async fn a_run_completes_after_a_peer_is_killed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pause_fault_suspends_the_process_until_resume() {
-    let supervisor = Supervisor::start(probes(60, |launch| {
-        launch.plan.faults = vec![at(0.3, Fault::Pause { peers: one(2) }), at(1.3, Fault::Resume { peers: one(2) })];
-    }))
+    let supervisor = Supervisor::start(
+        probes(60, |launch| {
+            launch.plan.faults =
+                vec![at(0.3, Fault::Pause { peers: one(2) }), at(1.3, Fault::Resume { peers: one(2) })];
+        }),
+        Vec::new(),
+    )
     .await
     .unwrap();
     let remote = supervisor.remote();
@@ -231,7 +235,8 @@ async fn slowdowns_and_clock_skew_take_effect() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn faults_target_individual_peers_in_a_shared_process() {
-    let mut supervisor = Supervisor::start(probes(100, |launch| launch.peers_per_process = 3)).await.unwrap();
+    let mut supervisor =
+        Supervisor::start(probes(100, |launch| launch.peers_per_process = 3), Vec::new()).await.unwrap();
     let remote = supervisor.remote();
     let trace = until(&mut supervisor, &[&booted(1), &booted(2), &booted(3)]).await;
     remote.inject(Fault::Crash { peers: one(2) }).await;
@@ -256,7 +261,7 @@ async fn faults_target_individual_peers_in_a_shared_process() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn inject_returns_the_time_at_which_the_fault_takes_effect() {
-    let mut supervisor = Supervisor::start(probes(100, |_| {})).await.unwrap();
+    let mut supervisor = Supervisor::start(probes(100, |_| {}), Vec::new()).await.unwrap();
     let remote = supervisor.remote();
     let trace = until(&mut supervisor, &[&booted(1), &booted(2), &booted(3)]).await;
     let cut = remote.inject(Fault::Cut { from: one(1), to: one(2), both: false }).await.unwrap();
@@ -282,7 +287,7 @@ async fn inject_returns_the_time_at_which_the_fault_takes_effect() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn protocol_panic_is_reported_as_run_failure() {
-    let supervisor = Supervisor::start(probes(1_000, |_| {})).await.unwrap();
+    let supervisor = Supervisor::start(probes(1_000, |_| {}), Vec::new()).await.unwrap();
     supervisor.remote().request(2, "a panic".into()).await;
     let (report, _) = finish(supervisor).await;
     assert_eq!(report.outcome, Some(Outcome::Failed));
@@ -292,7 +297,7 @@ async fn protocol_panic_is_reported_as_run_failure() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn shutdown_waits_for_stalled_peers_and_records_kills_as_crashes() {
-    let mut supervisor = Supervisor::start(probes(1_000_000, |_| {})).await.unwrap();
+    let mut supervisor = Supervisor::start(probes(1_000_000, |_| {}), Vec::new()).await.unwrap();
     let started = |peer| move |event: &Event| event.kind == Kind::Delivered && event.peer == PeerId(peer);
     let trace = until(&mut supervisor, &[&started(1), &started(2), &started(3)]).await;
     let (remote, pids) = (supervisor.remote(), supervisor.pids());

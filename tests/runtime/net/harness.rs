@@ -34,7 +34,7 @@ pub fn flood(peers: u32, messages: u64, adjust: impl FnOnce(&mut LaunchConfig)) 
 
 /// Runs to the end, and returns the report and the whole trace.
 pub async fn run(launch: LaunchConfig) -> (NetReport, Vec<Event>) {
-    finish(Supervisor::start(launch).await.unwrap()).await
+    finish(Supervisor::start(launch, Vec::new()).await.unwrap()).await
 }
 
 /// Reads events until every condition has matched at least once, and returns the events read.

@@ -47,7 +47,7 @@ async fn flood_completes_with_multiple_peers_per_process() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_run_stops_on_request_or_at_its_time_limit() {
     let endless = |launch: &mut rumormill_net::LaunchConfig| launch.until_time_limit = true;
-    let supervisor = Supervisor::start(flood(3, 1, endless)).await.unwrap();
+    let supervisor = Supervisor::start(flood(3, 1, endless), Vec::new()).await.unwrap();
     supervisor.stop().await;
     assert_eq!(finish(supervisor).await.0.outcome, Some(Outcome::Stopped));
 
@@ -62,7 +62,7 @@ async fn a_run_stops_on_request_or_at_its_time_limit() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dropping_the_supervisor_ends_all_processes() {
-    let supervisor = Supervisor::start(flood(3, 1, |launch| launch.until_time_limit = true)).await.unwrap();
+    let supervisor = Supervisor::start(flood(3, 1, |launch| launch.until_time_limit = true), Vec::new()).await.unwrap();
     let pids = supervisor.pids();
     assert_eq!(pids.len(), 3);
     drop(supervisor);
@@ -101,12 +101,17 @@ async fn all_exit(pids: &[u32]) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn startup_errors_name_their_cause() {
-    let error = Supervisor::start(flood(2, 1, |launch| launch.binary = "/no/such/program".into())).await.unwrap_err();
+    let error = Supervisor::start(flood(2, 1, |launch| launch.binary = "/no/such/program".into()), Vec::new())
+        .await
+        .unwrap_err();
     assert!(matches!(error, StartError::Spawn { .. }), "{error}");
 
-    let error = Supervisor::start(flood(2, 1, |launch| {
-        launch.parameters.0.remove("messages");
-    }))
+    let error = Supervisor::start(
+        flood(2, 1, |launch| {
+            launch.parameters.0.remove("messages");
+        }),
+        Vec::new(),
+    )
     .await
     .unwrap_err();
     let StartError::Died { stderr, .. } = &error else { panic!("{error}") };
@@ -116,15 +121,19 @@ async fn startup_errors_name_their_cause() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(folder.path().join("peers/2")).unwrap();
     std::fs::write(folder.path().join("peers/2/disk"), "").unwrap();
-    let error = Supervisor::start(flood(2, 1, |launch| launch.folder = Some(folder.path().into()))).await.unwrap_err();
+    let error = Supervisor::start(flood(2, 1, |launch| launch.folder = Some(folder.path().into())), Vec::new())
+        .await
+        .unwrap_err();
     let StartError::Died { stderr, .. } = &error else { panic!("{error}") };
     assert!(stderr.contains("peer 2: disk "), "{error}");
 
-    let error =
-        Supervisor::start(flood(2, 1, |launch| launch.folder = Some("/proc/nowhere".into()))).await.unwrap_err();
+    let error = Supervisor::start(flood(2, 1, |launch| launch.folder = Some("/proc/nowhere".into())), Vec::new())
+        .await
+        .unwrap_err();
     assert!(matches!(error, StartError::Folder { .. }), "{error}");
 
-    let error = Supervisor::start(flood(2, 1, |launch| launch.listen = [192, 0, 2, 1].into())).await.unwrap_err();
+    let error =
+        Supervisor::start(flood(2, 1, |launch| launch.listen = [192, 0, 2, 1].into()), Vec::new()).await.unwrap_err();
     assert!(error.to_string().contains("192.0.2.1"), "{error}");
 }
 
@@ -140,12 +149,15 @@ async fn all_to_all_flood_completes_across_fifty_processes() {
 
 async fn a_message_each(peers: u32, peers_per_process: u32) {
     let begun = Instant::now();
-    let supervisor = Supervisor::start(flood(peers, 0, |launch| {
-        let shares = Value::PerPeer(vec![1; peers as usize].into());
-        launch.parameters.0.insert("messages".into(), shares);
-        launch.peers_per_process = peers_per_process;
-        launch.topology = Topology::Random { degree: 8 };
-    }))
+    let supervisor = Supervisor::start(
+        flood(peers, 0, |launch| {
+            let shares = Value::PerPeer(vec![1; peers as usize].into());
+            launch.parameters.0.insert("messages".into(), shares);
+            launch.peers_per_process = peers_per_process;
+            launch.topology = Topology::Random { degree: 8 };
+        }),
+        Vec::new(),
+    )
     .await
     .unwrap();
     let started = begun.elapsed();

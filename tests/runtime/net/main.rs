@@ -48,7 +48,7 @@ fn supervisor_process() {
         let mut launch = flood(4, 0, |_| {});
         launch.args = peer_args();
         launch.until_time_limit = true;
-        let supervisor = Supervisor::start(launch).await.unwrap();
+        let supervisor = Supervisor::start(launch, Vec::new()).await.unwrap();
         let pids: Vec<String> = supervisor.pids().iter().map(u32::to_string).collect();
         println!("pids {}", pids.join(" "));
         tokio::time::sleep(Duration::from_secs(60)).await;

@@ -27,8 +27,7 @@ use rumormill_core::Instant;
 pub use self::keys::{Cell, Keys};
 pub use self::model::Model;
 pub use self::search::REMEMBERED_MAX;
-use self::search::search;
-pub(crate) use self::search::{Found, search_within};
+pub(crate) use self::search::{Found, search};
 use super::{Kind, Operation, OperationId, Order, SessionHistory, Value, Verdict};
 
 /// An operation on a model, with its invocation and response times.
@@ -54,7 +53,7 @@ pub fn linearizability_of<M: Model>(model: &M, operations: &[Timed<M::Operation>
     }
     let mut undecided = None;
     for (name, part) in parts {
-        match search(model, &part) {
+        match search(model, &part, REMEMBERED_MAX) {
             Found::Order(_) => {}
             Found::NoOrder => return witness::explain(model, &part),
             Found::LimitExceeded => undecided = undecided.or(Some((name, part.len()))),

@@ -9,7 +9,7 @@ use rumormill_core::Instant;
 
 use super::{Analysis, Anomaly, BadInput, Checker, Datum, Entry, Model, Outcome};
 use crate::history::OperationId;
-use crate::history::linear::{self, Found, REMEMBERED_MAX, Timed, search_within};
+use crate::history::linear::{self, Found, REMEMBERED_MAX, Timed};
 pub use prefix::Linearization;
 use register_prechecks::Cell;
 
@@ -128,7 +128,7 @@ fn search<'c, A: 'c, M: linear::Model<Operation: 'c>>(
         returned: call.completed.map(at),
     });
     let timed: Vec<_> = timed.collect();
-    match search_within(model, &timed, limit) {
+    match linear::search(model, &timed, limit) {
         Found::Order(order) => Found::Order(order.into_iter().map(|at| timed[at].id.session as usize).collect()),
         other => other,
     }

@@ -12,20 +12,12 @@ pub const BYTES_MAX: u64 = 1 << 30;
 impl History {
     /// Parses a history, and detects its format and encoding. Events of the nemesis are skipped.
     ///
-    /// Events are ordered by their `index` field, or else by file position. If ordering them by `time` would change the
-    /// verdict, the check is undecided.
+    /// If `order` is given, it alone determines the order of events. Otherwise they are ordered by their `index` field,
+    /// or else by file position, and if ordering them by `time` would change the verdict, the check is undecided.
     ///
     /// # Errors
-    /// When the text is malformed, its events cannot be paired, or there is no operation.
-    pub fn read(bytes: &[u8]) -> Result<Self, BadInput> {
-        Self::read_in_order(bytes, None)
-    }
-
-    /// Like [`History::read`], but if `order` is given, it alone determines the order of events.
-    ///
-    /// # Errors
-    /// As for `read`, and when an event lacks the field that `order` sorts by.
-    pub fn read_in_order(bytes: &[u8], order: Option<Order>) -> Result<Self, BadInput> {
+    /// When the text is malformed, its events cannot be paired or lack the field of `order`, or there is no operation.
+    pub fn read(bytes: &[u8], order: Option<Order>) -> Result<Self, BadInput> {
         let text = decode(bytes)?;
         let mut events = Events::default();
         let mut start = Reader::new(&text, false);
@@ -132,7 +124,7 @@ fn maps(text: &str, is_json: bool, events: &mut Events) -> Result<(), BadInput> 
 /// A fuzz target: reads any bytes as a history, and checks it against every model.
 pub fn fuzz(bytes: &[u8]) {
     assert!(History::memory_needed(bytes) <= History::MEMORY_PER_BYTE_MAX * bytes.len() as u64);
-    let Ok(history) = History::read(bytes).or_else(|_| History::read_in_order(bytes, Some(Order::Time))) else {
+    let Ok(history) = History::read(bytes, None).or_else(|_| History::read(bytes, Some(Order::Time))) else {
         return;
     };
     for &(_, model) in Model::NAMED {

@@ -7,7 +7,7 @@ mod verdicts;
 use super::*;
 
 fn read(text: &str) -> Result<History, String> {
-    History::read(text.as_bytes()).map_err(|error| error.to_string())
+    History::read(text.as_bytes(), None).map_err(|error| error.to_string())
 }
 
 /// Reads events written as `process type f value`, separated by `|`.
@@ -61,7 +61,7 @@ fn all_formats_and_encodings_give_the_same_history() {
         assert_eq!(read(&text).as_ref(), Ok(&expected), "{text}");
     }
     let utf16: Vec<u8> = format!("\u{feff}{edn}").encode_utf16().flat_map(u16::to_le_bytes).collect();
-    assert_eq!(History::read(&utf16), Ok(expected));
+    assert_eq!(History::read(&utf16, None), Ok(expected));
 }
 
 #[test]

@@ -209,14 +209,6 @@ impl Analysis {
     ///
     /// # Errors
     /// When there is an anomaly, or the checker has exceeded its limit. A history that only lacks reads passes.
-    pub fn verdict(&self, history: &History, is_set: bool) -> Result<(), String> {
-        Ok(self.conclusion(history, is_set)?)
-    }
-
-    /// Like [`Analysis::verdict`], with the facts as values.
-    ///
-    /// # Errors
-    /// When there is an anomaly, or the checker has exceeded its limit.
     pub fn conclusion(&self, history: &History, is_set: bool) -> Result<(), Complaint> {
         if let Some(anomaly) = self.anomalies.first() {
             let operations = anomaly.operations.iter().map(|&index| &history.operations[index]);

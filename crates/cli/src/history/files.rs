@@ -72,7 +72,7 @@ pub(super) fn read(path: &Path, order: Option<Order>, limit_scale: u64) -> anyho
             output::bytes(memory)
         );
     }
-    Ok(History::read_in_order(&bytes, order)?)
+    Ok(History::read(&bytes, order)?)
 }
 
 /// Returns the memory budget for a history, in bytes.

@@ -13,17 +13,6 @@ use crate::search_report::shell_word;
 use crate::{CommandResult, Context, Exit, Failure, Run, output};
 use source::Source;
 
-/// The settings of a new crate.
-#[derive(Clone, Debug)]
-pub struct Options {
-    /// The name of the crate, its protocol and its experiment.
-    pub name: String,
-    /// The parent folder of the new crate.
-    pub parent: PathBuf,
-    /// A checkout of Rumormill to depend on. Defaults to the source that this program was installed from.
-    pub checkout: Option<PathBuf>,
-}
-
 /// Why a crate could not be created. Nothing was written.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -104,19 +93,7 @@ const EXPECTS_FAILURE: &str = r#"#[should_panic = "value.json"]"#;
 const SHOWS_FAILURE: &str = r#"#[ignore = "finds a bug: cargo test -- --ignored"]"#;
 
 /// Creates a crate atomically, and returns its folder.
-///
-/// # Errors
-/// When the name is invalid, or the folder exists or cannot be written.
-pub fn create(options: &Options) -> Result<PathBuf, NewError> {
-    let source = match &options.checkout {
-        Some(checkout) => Source::checkout(checkout)?,
-        None => Source::of_this_program()?,
-    };
-    create_from(&source, &options.name, &options.parent)
-}
-
-/// Like [`create`], but takes the source of the Rumormill dependency explicitly.
-fn create_from(source: &Source, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
+fn create_protocol(source: &Source, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
     instantiate(&TEMPLATE, &source.to_string(), name, parent)
 }
 
@@ -213,7 +190,7 @@ impl Run for NewArgs {
             (None, Some(checkout)) => Source::checkout(checkout).map_err(Failure::input)?,
             (None, None) => Source::of_this_program().map_err(Failure::input)?,
         };
-        let create = if self.tokio { create_tokio_service } else { create_from };
+        let create = if self.tokio { create_tokio_service } else { create_protocol };
         let folder = create(&source, &self.name, &self.parent).map_err(Failure::input)?;
         print_next_steps(&folder, if self.tokio { &TOKIO_TEMPLATE } else { &TEMPLATE }, &self.name);
         if self.path.is_none() && matches!(source, Source::Path(_)) {
@@ -258,14 +235,14 @@ impl Drop for StagingDir {
 mod tests {
     use super::*;
 
-    fn options(parent: &Path, name: &str) -> Options {
-        Options { name: name.into(), parent: parent.into(), checkout: None }
+    fn create(parent: &Path, name: &str) -> Result<PathBuf, NewError> {
+        create_protocol(&Source::of_this_program()?, name, parent)
     }
 
     #[test]
     fn new_project_is_created_from_the_template_and_never_overwritten() {
         let parent = tempfile::tempdir().unwrap();
-        let folder = create(&options(parent.path(), "mine")).unwrap();
+        let folder = create(parent.path(), "mine").unwrap();
         assert!(fs::read_to_string(folder.join("experiments/mine.star")).unwrap().contains("name = \"mine\""));
         let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap();
         assert!(manifest.contains("crates/rumormill\", default-features = false }"), "{manifest}");
@@ -273,7 +250,7 @@ mod tests {
             let text = fs::read_to_string(folder.join(path.replace("gossip", "mine"))).unwrap();
             assert!(!text.contains("{{") && !text.contains("gossip"), "{path} has an unfilled placeholder");
         }
-        assert!(matches!(create(&options(parent.path(), "mine")), Err(NewError::Exists { .. })));
+        assert!(matches!(create(parent.path(), "mine"), Err(NewError::Exists { .. })));
         assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 1, "the staging folder was left behind");
     }
 
@@ -292,14 +269,12 @@ mod tests {
     #[test]
     fn failed_project_creation_leaves_no_files_behind() {
         let parent = tempfile::tempdir().unwrap();
-        assert!(matches!(create(&options(parent.path(), "no good")), Err(NewError::Name { .. })));
-        let checkout = Some(parent.path().to_path_buf());
-        let wrong = Options { checkout, ..options(parent.path(), "mine") };
-        assert!(matches!(create(&wrong), Err(NewError::Checkout { .. })));
+        assert!(matches!(create(parent.path(), "no good"), Err(NewError::Name { .. })));
+        assert!(matches!(Source::checkout(parent.path()), Err(NewError::Checkout { .. })));
         assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 0);
         // A file in place of the parent folder makes the write fail even for root.
         let file = parent.path().join("file");
         fs::write(&file, "").unwrap();
-        assert!(matches!(create(&options(&file, "mine")), Err(NewError::Write { .. })));
+        assert!(matches!(create(&file, "mine"), Err(NewError::Write { .. })));
     }
 }

@@ -133,5 +133,5 @@ fn experiment(lab: &Lab, file: &RunFile, new: &New) -> Result<Written, ApiError>
         "Saved from run {} (seed {}, {}){by_hand}.\nTo repeat it: rumormill run {}",
         file.name, file.seed, file.mode, new.name
     );
-    Ok(experiment.write_seeded(&head, &new.name, &values, &setup, Some(file.seed)))
+    Ok(experiment.write(&head, &new.name, &values, &setup, Some(file.seed)))
 }

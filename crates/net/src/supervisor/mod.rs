@@ -300,20 +300,15 @@ impl Supervisor {
     /// Starts the processes, and returns once all initial peers have registered and the run's clock has started.
     /// Dropping this future kills all processes. Must run within a tokio runtime.
     ///
-    /// # Errors
-    /// When a folder, key, socket or process cannot be created, or a process exits early or starts too slowly.
-    pub async fn start(launch: LaunchConfig) -> Result<Self, StartError> {
-        Self::start_on(launch, Vec::new()).await
-    }
-
-    /// Like [`Supervisor::start`], but runs on the agents' hosts, or locally if `agents` is empty. Each agent must call
-    /// [`serve_peers`] and gets a block of consecutive peers; `binary`, `folder` and `listen` are then ignored. Agents
-    /// block if events are not consumed. Timestamps are corrected by each host's estimated clock offset, but an event
-    /// may still appear to precede its cause on another host.
+    /// The peers run on the agents' hosts, or locally if `agents` is empty. Each agent must call [`serve_peers`] and
+    /// gets a block of consecutive peers; `binary`, `folder` and `listen` are then ignored. Agents block if events are
+    /// not consumed. Timestamps are corrected by each host's estimated clock offset, but an event may still appear to
+    /// precede its cause on another host.
     ///
     /// # Errors
-    /// As [`Supervisor::start`], and when a host is lost.
-    pub async fn start_on(launch: LaunchConfig, agents: Vec<Agent>) -> Result<Self, StartError> {
+    /// When a folder, key, socket or process cannot be created, a process exits early or starts too slowly, or a host
+    /// is lost.
+    pub async fn start(launch: LaunchConfig, agents: Vec<Agent>) -> Result<Self, StartError> {
         let (control_requests, inbox) = mpsc::channel(MAX_CONTROL_REQUESTS);
         let (sink, events) = mpsc::channel(MAX_BATCHES);
         let (tell, report) = watch::channel(None);

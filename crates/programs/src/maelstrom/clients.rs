@@ -158,7 +158,7 @@ impl<'a> Clients<'a> {
         worker.pending = Some(Pending { call, request, deadline: network.emitter.now + timeout, result });
         let invocation = Some(self.marks[worker.operation].1);
         // Ignore send errors: the request will time out.
-        _ = network.send_after(invocation, worker.address, self.options.node_of(worker.process), body.to_string());
+        _ = network.send(invocation, worker.address, self.options.node_of(worker.process), body.to_string());
     }
 
     /// Times out overdue operations.

@@ -219,7 +219,7 @@ mod tests {
             (all.clone() + &poll(3, "[2 8]"), Some("nonmonotonic-poll")),
             (all + &poll(0, "[3 9] [2 8]"), Some("int-nonmonotonic-poll")),
         ] {
-            let analysis = check(&History::read(text.as_bytes()).unwrap(), |_| 0);
+            let analysis = check(&History::read(text.as_bytes(), None).unwrap(), |_| 0);
             assert_eq!(analysis.anomalies.first().map(|anomaly| &*anomaly.name), expected, "{text}");
         }
     }

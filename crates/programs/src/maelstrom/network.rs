@@ -192,21 +192,11 @@ impl<'a> Network<'a> {
     pub(super) fn send_line(&mut self, line: &[u8]) -> Result<(), String> {
         let (src, dest, body) = parse_line(line)?;
         let index = |name: &str, field| self.indexes.get(name).copied().ok_or(format!("has an unknown {field}"));
-        self.send(index(&src, "src")?, index(&dest, "dest")?, body.into())
+        self.send(None, index(&src, "src")?, index(&dest, "dest")?, body.into())
     }
 
-    pub(super) fn send(&mut self, from: usize, to: usize, body: String) -> Result<(), String> {
-        self.send_after(None, from, to, body)
-    }
-
-    /// Like [`Network::send`], but also records the trace event that caused the message.
-    pub(super) fn send_after(
-        &mut self,
-        cause: Option<EventId>,
-        from: usize,
-        to: usize,
-        body: String,
-    ) -> Result<(), String> {
+    /// Sends a message. `cause` is the trace event that has caused it.
+    pub(super) fn send(&mut self, cause: Option<EventId>, from: usize, to: usize, body: String) -> Result<(), String> {
         if self.in_flight_bytes + body.len() > IN_FLIGHT_BYTES_MAX {
             return Err(format!("was dropped, because {} MiB of messages are in flight", IN_FLIGHT_BYTES_MAX >> 20));
         }

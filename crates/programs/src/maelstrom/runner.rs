@@ -220,7 +220,7 @@ impl Test<'_> {
         self.setups[index] = Some(kind);
         body["type"] = kind.into();
         // Ignore send errors: the request will time out.
-        _ = self.network.send(client, index, body.to_string());
+        _ = self.network.send(None, client, index, body.to_string());
     }
 
     fn await_setup(&mut self) -> Result<(), Abort> {
@@ -372,7 +372,7 @@ impl Test<'_> {
             return Ok(());
         };
         reply["in_reply_to"] = json!(body.get("msg_id"));
-        self.network.send(packet.to, packet.from, reply.to_string())
+        self.network.send(None, packet.to, packet.from, reply.to_string())
     }
 
     fn continue_setup(&mut self, index: usize, client: usize, reply: &Datum) -> Result<(), String> {

@@ -157,7 +157,7 @@ impl<'a> Loader<'a> {
         let (arguments, secrets) = with_secrets.map_err(LoadError::Deployment)?;
         self.secrets = secrets;
         let deployed = if program.kind == ProgramKind::Servers {
-            Deployment::servers_on(installation.clone(), arguments, folder, timeout, &mut |reference, folder| {
+            Deployment::servers(installation.clone(), arguments, folder, timeout, &mut |reference, folder| {
                 self.image(reference, folder)
             })
         } else {

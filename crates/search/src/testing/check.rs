@@ -116,7 +116,7 @@ impl Case {
         let subject_for_saving = subject.checking(&[]);
         let search = Search::around(subject, Some(&self), &settings);
         let verification = search
-            .verify_within(Some(&self), Some(&settings), &goal, budget)
+            .verify(Some(&self), Some(&settings), &goal, budget)
             .map_err(|error| ReplayError::Unverified(error.to_string()))?;
         if let Some(found) = &verification.counterexample {
             let saved = save(&found.json, None, &subject_for_saving);

@@ -35,13 +35,8 @@ enum Event {
     Returned(usize),
 }
 
-/// Searches for an order of the operations in which the model allows all their results.
-pub(super) fn search<M: Model>(model: &M, operations: &[Timed<&M::Operation>]) -> Found {
-    search_within(model, operations, REMEMBERED_MAX)
-}
-
-/// Like [`search`], with a memory limit in words.
-pub(crate) fn search_within<M: Model>(model: &M, operations: &[Timed<&M::Operation>], limit: usize) -> Found {
+/// Searches for an order of the operations in which the model allows all their results, in `limit` words of memory.
+pub(crate) fn search<M: Model>(model: &M, operations: &[Timed<&M::Operation>], limit: usize) -> Found {
     Search::new(model, operations).run(limit)
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::super::{Verdict, Witness};
-use super::{Found, Model, Timed, search};
+use super::{Found, Model, REMEMBERED_MAX, Timed, search};
 
 /// The maximum number of operations listed before the offending one.
 const LISTED_MAX: usize = 4;
@@ -64,6 +64,6 @@ fn try_first<M: Model>(model: &M, operations: &[Timed<&M::Operation>], responses
             Timed { returned: timed.returned.filter(|_| known.contains(&place)), ..*timed }
         })
         .collect();
-    let found = search(model, &part);
+    let found = search(model, &part, REMEMBERED_MAX);
     (invoked_by_then, found)
 }

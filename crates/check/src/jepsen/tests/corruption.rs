@@ -60,7 +60,7 @@ fn file_corruption_never_silently_hides_violation() {
     ] {
         let checker = Checker::new(name.parse().unwrap());
         let check = |lines: &[String]| {
-            let history = History::read(lines.join("\n").as_bytes())?;
+            let history = History::read(lines.join("\n").as_bytes(), None)?;
             checker.check(&history).map(|analysis| (analysis, history.event_counts()))
         };
         let before = tried;

@@ -110,7 +110,7 @@ fn out_of_order_indices_and_timestamps_are_detected() {
         assert_verdict(&checker("register"), read(&history), expected);
     }
     for (order, expected) in [(Order::File, "valid:"), (Order::Time, "invalid:"), (Order::Index, "refused: has none")] {
-        let history = History::read_in_order(grouped("time", late, "nil").as_bytes(), Some(order));
+        let history = History::read(grouped("time", late, "nil").as_bytes(), Some(order));
         assert_verdict(&checker("register"), history.map_err(|error| error.to_string()), expected);
     }
 }
