@@ -53,6 +53,7 @@ fn a_sweep_lists_its_failing_seeds() {
     let arguments = ["run", "flood-faults", "--sweep", "anti_entropy=yes,no", "--seeds", "1..3"];
     let output = run(folder().path(), arguments).expect(1);
     assert!(output.out.contains("anti_entropy = no: 3 violated (seed 1, 2, 3)"), "{}", output.out);
+    assert!(output.out.contains("\n  seed 1: "), "{}", output.out);
     let json = run(folder().path(), [&arguments[..], &["--json"]].concat()).expect(1).json();
     assert_eq!(json["points"][0]["failing"], Value::Array(Vec::new()));
     assert_eq!(json["points"][1]["failing"], serde_json::json!([1, 2, 3]));

@@ -117,7 +117,7 @@ pub struct RunOfSweep {
     pub seed: u64,
     /// Its outcome.
     pub outcome: Outcome,
-    /// Why it has failed, such as the message of a panic.
+    /// Why it has failed: the text of its first violation, or of its panic or error.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// The run's metrics, as (name, unit, value).

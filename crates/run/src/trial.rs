@@ -28,7 +28,7 @@ const TICK: Duration = Duration::from_millis(20);
 #[derive(Clone, Debug)]
 pub(crate) struct Trial {
     pub(crate) outcome: Outcome,
-    /// Why the run has failed, such as the message of a panic.
+    /// The text of the first violation or of the error. A panic is a violation in a checked run, and otherwise an error.
     pub(crate) error: Option<String>,
     pub(crate) virtual_seconds: f64,
     pub(crate) wall_seconds: f64,
@@ -169,9 +169,10 @@ impl Trial {
         for (name, target) in &report.targets {
             targets.insert(name.clone(), Target { met: target.met.into(), peers: target.peers.into() });
         }
+        let failure = report.failure_text();
         Self {
             outcome: report.outcome,
-            error: report.failure.clone(),
+            error: if failure.is_empty() { None } else { Some(failure.into()) },
             virtual_seconds: report.virtual_time.as_secs_f64(),
             wall_seconds: wall.as_secs_f64(),
             events: report.events,
@@ -184,7 +185,7 @@ impl Trial {
     fn of_file(file: &RunFile) -> Self {
         Self {
             outcome: file.outcome.unwrap_or(Outcome::Failed),
-            error: file.error.clone(),
+            error: file.violations.first().map(|violation| &violation.text).or(file.error.as_ref()).cloned(),
             virtual_seconds: file.virtual_seconds,
             wall_seconds: file.wall_seconds,
             events: file.events,

@@ -187,10 +187,12 @@ fn a_search_that_is_over_examines_its_first_failure_for_a_mistake() {
 
 #[test]
 fn a_sweep_keeps_the_message_of_a_panic() {
-    for (bug, message) in [("panic", "no greetings"), ("constructor", "no peers")] {
+    let cases =
+        [("panic", "", "no greetings"), ("panic", "check = [],", "no greetings"), ("constructor", "", "no peers")];
+    for (bug, check, message) in cases {
         let folder = tempfile::tempdir().unwrap();
         let (workbench, SearchRequest { run_request, seeds, .. }) =
-            greeter(folder.path(), bug, &format!("{STOP} check = [],"));
+            greeter(folder.path(), bug, &format!("{STOP} {check}"));
         let sweep = Sweep { run_request, parameter: "peers".into(), points: vec![3.into()], seeds };
         let runs = workbench.sweep(&sweep, 1, |_| {}, &AtomicBool::new(false)).unwrap();
         let error = sweep.summary(&runs, false).points.remove(0).error.unwrap();
