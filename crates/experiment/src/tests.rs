@@ -128,7 +128,7 @@ fn experiment_round_trips_through_its_text_form() {
     }
     let flood = Gallery::new().find("flood").unwrap();
     let setup = flood.resolve(&Values::new()).unwrap();
-    let again = read(&flood.write("", "it", &Values::new(), &setup).text).unwrap();
+    let again = read(&flood.write("", "it", &Values::new(), &setup, None).text).unwrap();
     assert_eq!(again.parameters, flood.parameters);
 }
 

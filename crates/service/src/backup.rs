@@ -3,7 +3,6 @@
 //! A record is a key and a value, each prefixed with a big-endian `u32` length. The length `0xFFFFFFFF` ends the
 //! records and is followed by a BLAKE3 hash of all preceding bytes, so backups can be written and verified as streams.
 
-use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek as _, Write};
 use std::path::Path;
 

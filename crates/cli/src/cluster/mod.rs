@@ -419,7 +419,7 @@ impl<'a> Coordinator<'a> {
                     budget,
                     has_shown_table: false,
                 }
-                .report(&found)
+                .report(&found, &[])
             }
             Merged::Swept(swept, runs) => sweep::report(&swept, &runs, report.csv.as_deref(), report.json, &interrupt),
         }
