@@ -19,8 +19,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use crate::facts::SiteKind;
 use crate::property::Gap;
 #[doc(hidden)]
 pub use machine::{Ending, Servers, SharedStart, Situation};
@@ -32,7 +30,7 @@ pub use sites::Strike;
 #[doc(hidden)]
 pub use sites::{Hazards, SiteSet, template_of};
 #[doc(hidden)]
-pub use table::Round;
+pub use table::{Round, TableFault, TableFaultKind};
 pub use tactics::{Tactic, Tactics};
 pub use targeting::{Intercept, Messages, Trigger};
 pub use timing::Timing;

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rumormill_core::Outcome;
 use rumormill_experiment::{Problem, Problems};
@@ -30,6 +30,7 @@ pub(super) struct StoredRun {
     point: usize,
     seed: u64,
     outcome: Outcome,
+    error: Option<String>,
     measures: Vec<StoredMeasure>,
 }
 
@@ -272,6 +273,7 @@ impl Workbench {
         if !(1..=job.shards).contains(&number) {
             return Err(problem(format!("the job has shards 1 to {}, and no shard {number}", job.shards)));
         }
+        let began = Instant::now();
         let run_request = self.order_of(job, copy, false)?;
         let code = match copy {
             // All copies come from one bundle, so their code cannot differ.
@@ -283,8 +285,9 @@ impl Workbench {
             let runs = self.sweep_strided(&sweep, stride, threads, &|_| progress(), cancel)?;
             Payload::Sweep(runs.into_iter().map(StoredRun::from).collect())
         } else {
-            let prepared = self.prepare_search(&SearchRequest { threads, ..job.search_request(run_request) })?;
-            let search = prepared.search()?.watch(|_| progress(), cancel);
+            let request = SearchRequest { threads, ..job.search_request(run_request) };
+            let prepared = self.prepare_search(&request)?;
+            let search = prepared.search()?.time_budget(request.time_left(began)).watch(|_| progress(), cancel);
             let part = match job.seeds_of(number) {
                 Some(seeds) => search.run_part(seeds),
                 None => Part::default(),
@@ -358,7 +361,7 @@ impl From<RunOfSweep> for StoredRun {
         for (name, unit, value) in run.measures {
             measures.push(StoredMeasure { name, unit: unit.into(), value });
         }
-        Self { point: run.point, seed: run.seed, outcome: run.outcome, measures }
+        Self { point: run.point, seed: run.seed, outcome: run.outcome, error: run.error, measures }
     }
 }
 
@@ -369,6 +372,6 @@ impl From<StoredRun> for RunOfSweep {
             let unit = crate::sweep::UNITS.into_iter().find(|known| *known == unit).unwrap_or_default();
             measures.push((name, unit, value));
         }
-        Self { point: run.point, seed: run.seed, outcome: run.outcome, measures }
+        Self { point: run.point, seed: run.seed, outcome: run.outcome, error: run.error, measures }
     }
 }
