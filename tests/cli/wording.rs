@@ -10,8 +10,9 @@ use rumormill_core::Duration;
 use rumormill_core::facts::{Complaint, HUNG, REFUSED, STUCK, UNDECIDED};
 use rumormill_core::plan::{Clients, Fault, FileSystemModel, Nemesis, Plan};
 use rumormill_core::property::{Evidence, Monitor, Property, Rule};
+use rumormill_core::secrets::Masks;
 use rumormill_core::trace::{Event, Kind};
-use rumormill_supervisor::{Deployment, Supervised};
+use rumormill_supervisor::{Deployment, Environment, Installation, Supervised};
 use serde_json::{Value, json};
 
 use crate::supervised::write;
@@ -80,7 +81,11 @@ fn reworded(mut property: Property<Supervised>, reword: Reword) -> Property<Supe
 
 fn shrunk(servers: &Value, mut plan: Plan, reword: Reword) -> Counterexample {
     let no_images = &mut |_: &str, _: &Path| Err(String::new());
-    let deployment = Deployment::servers(servers.clone(), Path::new("/"), Duration::from_secs(30), no_images).unwrap();
+    let folder = Path::new("/");
+    let installation = Installation::new(folder, &Environment::current());
+    let deployment =
+        Deployment::servers(installation, servers.clone(), Masks::NONE, folder, Duration::from_secs(30), no_images)
+            .unwrap();
     plan.disk.latency = Duration::ZERO;
     plan.add_machine_defaults(FileSystemModel::Default, None);
     deployment.aim(&mut plan);

@@ -182,6 +182,7 @@ fn parse_and_run(first: &str, arguments: Vec<OsString>, registry: Registry, gall
 
     start_logging();
     let (matches, gallery) = options::compose::apply(&parser, arguments, matches, gallery)?;
+    let registry = registry.with_secrets(gallery.compose_options().secrets());
     let context = Context { registry, gallery, folders: parsed(&matches) };
     let destinations = Destinations::of(&parser, &matches);
     destinations.check(&context)?;

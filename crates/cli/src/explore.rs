@@ -249,7 +249,7 @@ impl SearchArgs {
         let found = workbench.search(
             request,
             |step| match step {
-                Step::Table(table) if self.prints_table() => print_table(table, command),
+                Step::Table(table, masks) if self.prints_table() => print_table(table, command, masks),
                 _ => bar.show(step),
             },
             interrupt.flag(),

@@ -15,6 +15,7 @@ mod table;
 
 pub(crate) use rumormill_core::escape::shell_word;
 use rumormill_core::property::listed;
+use rumormill_core::secrets::Masks;
 use rumormill_run::{Failure, Found, Mutant, Row, Step, TRIES_MAX, Table, Workbench};
 
 use rumormill_trace::{Finding, Trend};
@@ -88,7 +89,7 @@ impl Reporter<'_> {
             if let Some(table) = &found.table
                 && !self.has_shown_table
             {
-                print_table(table, &self.command);
+                print_table(table, &self.command, &found.masks);
             }
             self.print_details(found);
             print_result(found, &findings, doubt);
@@ -127,7 +128,7 @@ impl Reporter<'_> {
         document["findings"] = serde_json::json!(findings);
         if let Some(table) = &found.table {
             for (index, row) in table.rows.iter().enumerate() {
-                document["table"]["rows"][index]["command"] = self.command.of(table, row).into();
+                document["table"]["rows"][index]["command"] = self.command.of(table, row, &found.masks).into();
             }
         }
         output::json(&document);
@@ -151,13 +152,13 @@ impl Reporter<'_> {
 }
 
 /// Prints the table, and the command that replays one of its rows as an example.
-pub(crate) fn print_table(table: &Table, command: &RowCommand) {
+pub(crate) fn print_table(table: &Table, command: &RowCommand, masks: &Masks) {
     let failing = table.rows.iter().find(|row| row.failure.is_some());
     // The first row has no fault, and so makes a poor example.
     let Some(example) = failing.or(table.rows.get(1)).or(table.rows.first()) else { return };
     crate::bar::clear_line();
     table::print(table);
-    output::line(&format!("replay a row by its fault, as in\n\n    {}\n", command.of(table, example)));
+    output::line(&format!("replay a row by its fault, as in\n\n    {}\n", command.of(table, example, masks)));
 }
 
 /// Returns why the search is inconclusive, if it is.

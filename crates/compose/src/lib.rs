@@ -38,7 +38,7 @@ use std::path::Path;
 
 pub use error::Error;
 pub use options::{Options, Setting};
-pub use secrets::{Literals, Secret, Secrets, Sources, fill as fill_secrets, mask_variables};
+pub use secrets::{Literals, Secret, Secrets, Sources, fill as fill_secrets, masks_of_variables};
 
 /// The services of a Compose file, and its settings for Rumormill.
 #[derive(Clone, Debug, PartialEq)]

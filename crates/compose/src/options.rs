@@ -1,5 +1,6 @@
 //! What the command line and `x-rumormill` choose: the files, the services that start, and their tests.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
@@ -7,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::error::{Error, Result, suggest};
 use crate::host::Test;
 use crate::node::Node;
-use crate::secrets::Concealer;
+use crate::secrets::{Concealer, Literals};
 use crate::words;
 
 /// The key of our own settings, at the top of a file and in a service.
@@ -40,6 +41,13 @@ impl Options {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
+    }
+
+    /// Returns the secrets in the test commands, by their references. No file has them, so they must be
+    /// [given](crate::Sources::given).
+    #[must_use]
+    pub fn secrets(&self) -> BTreeMap<String, String> {
+        Literals::of_test_commands(&mut self.test_commands.clone()).values
     }
 }
 

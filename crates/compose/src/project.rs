@@ -12,7 +12,7 @@ use crate::notes::Notes;
 use crate::obstacles::Obstacles;
 use crate::options::{self, EXTENSION, Options, Selection};
 use crate::paths::Paths;
-use crate::secrets::is_passed_on;
+use crate::secrets::{Literals, is_passed_on};
 use crate::service::Service;
 use crate::variables::{PROJECT_NAME, Shell};
 use crate::{Stack, dependencies, discovery, networks};
@@ -51,7 +51,7 @@ pub(crate) fn read(file: &Path, folder: &Path, environment: Lookup, options: &Op
     let notes = Notes::default();
     let mut shell = Shell::new(environment);
     let mut options = options.clone();
-    shell.concealer.conceal_options(&mut options.test_commands);
+    shell.concealer.add_literals(Literals::of_test_commands(&mut options.test_commands));
     let options = &options;
     let defaults = shell.defaults(None, &discovery::env_files(options, &paths, environment), &paths, &notes)?;
 

@@ -13,7 +13,7 @@ mod parts;
 mod reference;
 
 pub(crate) use concealer::Concealer;
-pub use fill::{Secret, Secrets, Sources, fill, mask_variables};
+pub use fill::{Secret, Secrets, Sources, fill, masks_of_variables};
 pub use literals::Literals;
 pub(crate) use literals::is_passed_on;
 pub(crate) use reference::{BETWEEN_FILES, OPENING, RAW};

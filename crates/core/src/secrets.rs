@@ -1,11 +1,11 @@
-//! The secrets that this process has handed to programs, and their masking in what it stores.
+//! Masks the secrets of programs in the texts that are shown or stored.
 //!
 //! Files name a secret by a reference, and hold no value. Masking only changes texts for people, so no run depends on it.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::fmt;
 use std::ops::Range;
-use std::sync::{PoisonError, RwLock};
+use std::sync::Arc;
 
 /// What stands in place of a value.
 pub const MASK: &str = "***";
@@ -66,83 +66,96 @@ fn ends_with_label(text: &[u8]) -> bool {
     separator.iter().any(|byte| b":=".contains(byte)) && LABELS.iter().any(is_label)
 }
 
-struct Known {
-    by_reference: BTreeMap<String, String>,
-    /// The texts to mask by their first bytes, since every line of output is searched for them.
-    masked: [Vec<Masked>; 256],
-    masks_any: bool,
+/// The texts to mask in all that comes from the programs of one experiment. Clones share the texts.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Masks {
+    /// The texts by their first bytes, since every line of output is searched for them. `None` if there are no texts.
+    by_first_byte: Option<Arc<[Vec<Masked>; 256]>>,
 }
 
-static KNOWN: RwLock<Known> =
-    RwLock::new(Known { by_reference: BTreeMap::new(), masked: [const { Vec::new() }; 256], masks_any: false });
+impl Masks {
+    /// The masks of programs that have no secrets.
+    pub const NONE: Self = Self { by_first_byte: None };
 
-/// Keeps the value of a reference that no file has, because the command line or a cluster's job has brought it.
-pub fn remember(reference: &str, value: &str) {
-    KNOWN.write().unwrap_or_else(PoisonError::into_inner).by_reference.insert(reference.into(), value.into());
-}
-
-/// Returns all remembered values by their references.
-#[must_use]
-pub fn remembered() -> BTreeMap<String, String> {
-    KNOWN.read().unwrap_or_else(PoisonError::into_inner).by_reference.clone()
-}
-
-/// Adds texts to those that [`mask`] replaces.
-pub fn mask_from_now_on(texts: Vec<Masked>) {
-    let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
-    for masked in texts {
-        let Some(first) = masked.text.bytes().next() else { continue };
-        known.masks_any = true;
-        let alike = &mut known.masked[usize::from(first)];
-        if !alike.contains(&masked) {
-            alike.push(masked);
+    /// Returns the masks for these texts.
+    #[must_use]
+    pub fn new(texts: Vec<Masked>) -> Self {
+        if texts.is_empty() {
+            return Self::NONE;
         }
-    }
-}
-
-/// Returns the ranges of the secrets in some data. They can overlap.
-fn ranges_in(data: &[u8], scope_of: fn(&Masked) -> Scope) -> Vec<Range<usize>> {
-    let known = KNOWN.read().unwrap_or_else(PoisonError::into_inner);
-    let mut ranges = Vec::new();
-    if !known.masks_any {
-        return ranges;
-    }
-    for (start, first) in data.iter().enumerate() {
-        for masked in &known.masked[usize::from(*first)] {
-            if masked.is_at_within(scope_of(masked), data, start) {
-                ranges.push(start..start + masked.text.len());
+        let mut by_first_byte = [const { Vec::new() }; 256];
+        for masked in texts {
+            let Some(first) = masked.text.bytes().next() else { continue };
+            let alike = &mut by_first_byte[usize::from(first)];
+            if !alike.contains(&masked) {
+                alike.push(masked);
             }
         }
+        Self { by_first_byte: Some(Arc::new(by_first_byte)) }
     }
-    ranges
-}
 
-/// Replaces each secret in a text.
-#[must_use]
-pub fn mask(text: &str) -> Cow<'_, str> {
-    match replaced(text.as_bytes(), ranges_in(text.as_bytes(), |masked| masked.scope)) {
-        Cow::Borrowed(_) => text.into(),
-        Cow::Owned(masked) => String::from_utf8_lossy(&masked).into_owned().into(),
-    }
-}
-
-/// Replaces each secret in a piece of a stream, such as a packet, and the part of one at which the piece is cut.
-#[must_use]
-pub fn mask_bytes(data: &[u8]) -> Cow<'_, [u8]> {
-    let mut ranges = ranges_in(data, |masked| masked.scope);
-    let known = KNOWN.read().unwrap_or_else(PoisonError::into_inner);
-    for masked in known.masked.iter().flatten().filter(|masked| masked.scope == Scope::Anywhere) {
-        let secret = masked.text.as_bytes();
-        for length in RARE_BYTES_MIN..secret.len() {
-            if data.starts_with(&secret[secret.len() - length..]) {
-                ranges.push(0..length);
-            }
-            if data.ends_with(&secret[..length]) {
-                ranges.push(data.len() - length..data.len());
-            }
+    /// Replaces each secret in a text.
+    #[must_use]
+    pub fn mask<'a>(&self, text: &'a str) -> Cow<'a, str> {
+        match replaced(text.as_bytes(), self.ranges_in(text.as_bytes(), |masked| masked.scope)) {
+            Cow::Borrowed(_) => text.into(),
+            Cow::Owned(masked) => String::from_utf8_lossy(&masked).into_owned().into(),
         }
     }
-    replaced(data, ranges)
+
+    /// Replaces each secret in a piece of a stream, such as a packet, and the part of one at which the piece is cut.
+    #[must_use]
+    pub fn mask_bytes<'a>(&self, data: &'a [u8]) -> Cow<'a, [u8]> {
+        let Some(by_first_byte) = &self.by_first_byte else { return data.into() };
+        let mut ranges = self.ranges_in(data, |masked| masked.scope);
+        for masked in by_first_byte.iter().flatten().filter(|masked| masked.scope == Scope::Anywhere) {
+            let secret = masked.text.as_bytes();
+            for length in RARE_BYTES_MIN..secret.len() {
+                if data.starts_with(&secret[secret.len() - length..]) {
+                    ranges.push(0..length);
+                }
+                if data.ends_with(&secret[..length]) {
+                    ranges.push(data.len() - length..data.len());
+                }
+            }
+        }
+        replaced(data, ranges)
+    }
+
+    /// Overwrites each byte of a secret with a star, so that the lengths in a captured stream stay right.
+    pub fn overwrite(&self, stream: &mut [u8]) {
+        // A binary protocol has no label before a password.
+        fn scope_of(masked: &Masked) -> Scope {
+            match masked.scope {
+                Scope::AsPassword if masked.text.len() >= RARE_BYTES_MIN => Scope::AsWord,
+                scope => scope,
+            }
+        }
+        for range in self.ranges_in(stream, scope_of) {
+            stream[range].fill(b'*');
+        }
+    }
+
+    /// Returns the ranges of the secrets in some data. They can overlap.
+    fn ranges_in(&self, data: &[u8], scope_of: fn(&Masked) -> Scope) -> Vec<Range<usize>> {
+        let Some(by_first_byte) = &self.by_first_byte else { return Vec::new() };
+        let mut ranges = Vec::new();
+        for (start, first) in data.iter().enumerate() {
+            for masked in &by_first_byte[usize::from(*first)] {
+                if masked.is_at_within(scope_of(masked), data, start) {
+                    ranges.push(start..start + masked.text.len());
+                }
+            }
+        }
+        ranges
+    }
+}
+
+/// Leaves out the texts, which are secrets.
+impl fmt::Debug for Masks {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Masks").finish_non_exhaustive()
+    }
 }
 
 /// Puts one mask in place of the ranges that overlap.
@@ -163,20 +176,6 @@ fn replaced(data: &[u8], mut ranges: Vec<Range<usize>>) -> Cow<'_, [u8]> {
     masked.into()
 }
 
-/// Overwrites each byte of a secret with a star, so that the lengths in a captured stream stay right.
-pub fn overwrite(stream: &mut [u8]) {
-    // A binary protocol has no label before a password.
-    fn scope_of(masked: &Masked) -> Scope {
-        match masked.scope {
-            Scope::AsPassword if masked.text.len() >= RARE_BYTES_MIN => Scope::AsWord,
-            scope => scope,
-        }
-    }
-    for range in ranges_in(stream, scope_of) {
-        stream[range].fill(b'*');
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -185,12 +184,13 @@ mod tests {
     fn each_text_is_masked_within_its_scope() {
         let texts = [("hush-one", Scope::Anywhere), ("one-two", Scope::Anywhere), ("hush", Scope::AsWord)];
         let texts = texts.into_iter().chain([("shop", Scope::AsPassword)]);
-        mask_from_now_on(texts.map(|(text, scope)| Masked { text: text.into(), scope }).collect());
-        assert_eq!(mask("xhush-one-twox, hush, hushed"), "x***x, ***, hushed");
-        assert_eq!(mask("db://shop:shop@db/shop PASSWORD=shop"), "db://shop:***@db/shop PASSWORD=***");
-        assert_eq!(*mask_bytes(b"-two, then hush-o"), *b"***, then ***");
+        let masks = Masks::new(texts.map(|(text, scope)| Masked { text: text.into(), scope }).collect());
+        assert_eq!(masks.mask("xhush-one-twox, hush, hushed"), "x***x, ***, hushed");
+        assert_eq!(masks.mask("db://shop:shop@db/shop PASSWORD=shop"), "db://shop:***@db/shop PASSWORD=***");
+        assert_eq!(*masks.mask_bytes(b"-two, then hush-o"), *b"***, then ***");
         let mut stream = *b"AUTH\r\n$4\r\nshop\r\n";
-        overwrite(&mut stream);
+        masks.overwrite(&mut stream);
         assert_eq!(&stream, b"AUTH\r\n$4\r\n****\r\n");
+        assert_eq!(format!("{masks:?}"), "Masks { .. }");
     }
 }

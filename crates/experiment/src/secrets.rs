@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use rumormill_compose::{Literals, Secrets, Sources};
+use rumormill_core::secrets::Masks;
 use serde_json::Value;
 
 use crate::program::{path_from, resolved};
@@ -48,17 +49,18 @@ fn literals_of(file: &Path) -> Literals {
 }
 
 impl Program {
-    /// Masks the credentials in this process's environment from now on, for a program that inherits it.
-    pub fn mask_inherited_secrets() {
+    /// Returns the masks for the credentials in this process's environment, for a program that inherits it.
+    #[must_use]
+    pub fn inherited_masks() -> Masks {
         let mut variables = BTreeMap::new();
         for (name, value) in std::env::vars_os() {
             variables.insert(name.to_string_lossy().into_owned(), value.to_string_lossy().into_owned());
         }
-        rumormill_compose::mask_variables(&variables);
+        rumormill_compose::masks_of_variables(&variables)
     }
 
-    /// Returns its arguments with the values of their secrets, and those secrets. The values are among those that a pack
-    /// has brought, in the environment, or in the project at `folder`.
+    /// Returns its arguments with the values of their secrets, those secrets, and their masks. The values are among
+    /// those that a pack has brought, in the environment, in the project at `folder`, or among the `given` ones.
     ///
     /// # Errors
     /// When such a value cannot be found.
@@ -66,11 +68,12 @@ impl Program {
         &self,
         folder: &Path,
         packed: &BTreeMap<String, String>,
-    ) -> Result<(Value, Secrets), String> {
+        given: &BTreeMap<String, String>,
+    ) -> Result<(Value, Secrets, Masks), String> {
         let environment = &|name: &str| std::env::var(name).ok();
-        let sources = Sources { folder, environment, packed, read_experiment: &literals_of };
+        let sources = Sources { folder, environment, packed, given, read_experiment: &literals_of };
         let mut arguments = self.arguments.clone().into();
-        let secrets = rumormill_compose::fill_secrets(&mut arguments, &self.folder, &sources)?;
-        Ok((arguments, secrets))
+        let (secrets, masks) = rumormill_compose::fill_secrets(&mut arguments, &self.folder, &sources)?;
+        Ok((arguments, secrets, masks))
     }
 }

@@ -26,6 +26,7 @@ use std::time::Duration;
 
 use rumormill_check::jepsen::Checker;
 use rumormill_core::facts::Complaint;
+use rumormill_core::secrets::Masks;
 use rumormill_fs::process::Watchdog;
 use rumormill_search::SEARCH_VERSION;
 use rumormill_search::lock_step::wire::{Command, Greeting, Handle, Hello, Reply};
@@ -49,6 +50,7 @@ type Shared = Arc<Mutex<Connection>>;
 /// The child processes of a lock-step program.
 pub struct ChildPool {
     invocation: Invocation,
+    masks: Masks,
     hello: Hello,
     extensions: Extensions,
     warnings: Vec<String>,
@@ -69,12 +71,12 @@ pub struct ChildPool {
 }
 
 impl ChildPool {
-    /// Starts the first child.
+    /// Starts the first child. `masks` covers the secrets that it inherits.
     ///
     /// # Errors
     /// When the program cannot start, exits, or does not speak the protocol. The error includes its last output.
-    pub fn start(invocation: Invocation, timeout: Duration) -> Result<Arc<Self>, String> {
-        let pool = Self::open(invocation, timeout)?;
+    pub fn start(invocation: Invocation, masks: Masks, timeout: Duration) -> Result<Arc<Self>, String> {
+        let pool = Self::open(invocation, masks, timeout)?;
         if pool.extensions.machines {
             return Err("the program has asyncio hosts; name it with python(..) in the experiment".into());
         }
@@ -88,12 +90,13 @@ impl ChildPool {
     /// Those of [`ChildPool::start`].
     pub fn start_python(
         mut invocation: Invocation,
+        masks: Masks,
         timeout: Duration,
         snapshot_memory: usize,
         expects_hosts: bool,
     ) -> Result<Arc<Self>, String> {
         if !expects_hosts {
-            let pool = Self::open(invocation.clone(), timeout)?;
+            let pool = Self::open(invocation.clone(), masks.clone(), timeout)?;
             if !pool.extensions.machines {
                 return Ok(Arc::new(pool));
             }
@@ -104,13 +107,14 @@ impl ChildPool {
         let folder = folder.keep().display().to_string();
         let scratch = Watchdog::new(&["rm", "-rf", "--", &folder]).map_err(|error| error.to_string())?;
         invocation.command.push(folder);
-        let host = Self::open(invocation, timeout)?;
+        let host = Self::open(invocation, masks, timeout)?;
         let program = host.extensions.hosted.as_ref();
-        let supervisors = program.map(|program| hosted::Supervisors::new(program, timeout, snapshot_memory));
+        let supervisors =
+            program.map(|program| hosted::Supervisors::new(program, &host.masks, timeout, snapshot_memory));
         Ok(Arc::new(Self { supervisors, _scratch: Some(scratch), ..host }))
     }
 
-    fn open(invocation: Invocation, timeout: Duration) -> Result<Self, String> {
+    fn open(invocation: Invocation, masks: Masks, timeout: Duration) -> Result<Self, String> {
         let timeout = Arc::new(AtomicU64::new(timeout.as_millis().max(1) as u64));
         let (connection, Greeting { hello, warnings, reports_evidence, searches, .. }, extensions) =
             Connection::open(&invocation, Arc::clone(&timeout))?;
@@ -121,6 +125,7 @@ impl ChildPool {
         let finished_jobs = AtomicUsize::new(0);
         Ok(Self {
             invocation,
+            masks,
             hello,
             extensions,
             warnings,
@@ -133,6 +138,12 @@ impl ChildPool {
             supervisors: None,
             _scratch: None,
         })
+    }
+
+    /// Returns the masks for all that comes from the program.
+    #[must_use]
+    pub fn masks(&self) -> &Masks {
+        &self.masks
     }
 
     /// Returns the program's warnings about its own source.

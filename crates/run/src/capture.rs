@@ -16,6 +16,7 @@ use pcap_file::pcapng::blocks::interface_description::{
 use pcap_file::pcapng::blocks::name_resolution::{Ipv4Record, Ipv6Record, NameResolutionBlock, Record};
 use pcap_file::pcapng::{Block, PcapNgWriteError, PcapNgWriter};
 use rumormill_core::Instant;
+use rumormill_core::secrets::Masks;
 use rumormill_core::trace::{Event, Kind, LABEL};
 use rumormill_experiment::Problem;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -29,6 +30,7 @@ use crate::{Workbench, settings_of};
 /// A run of hosts that is known to repeat, and whose packets can be written.
 pub struct Capture {
     run: Box<dyn Rewind>,
+    masks: Masks,
     end: Instant,
     /// The number of messages that the original run has sent.
     sent: u64,
@@ -49,9 +51,11 @@ impl Workbench {
                 Problem::new(format!("{} differs when it is repeated, and packets are not recorded", run.name));
             return Err(problem.next("restore its programs and their environment, or export a new run"));
         }
-        let rewind = self.protocol_of_run(run)?.rewind(&run.parameters, settings_of(run, 1));
+        let protocol = self.protocol_of_run(run)?;
+        let rewind = protocol.rewind(&run.parameters, settings_of(run, 1));
         Ok(Capture {
             run: rewind.map_err(|error| Problem::new(format!("{} cannot run: {error}", run.name)))?,
+            masks: protocol.masks(),
             end: Instant::from_nanos((run.virtual_seconds * 1e9).round() as u64),
             sent: run.messages.sent,
         })
@@ -76,7 +80,7 @@ impl Capture {
             }
         });
         captured.map_err(io::Error::other)?;
-        Packet::overwrite_secrets(&mut packets);
+        Packet::overwrite_secrets(&mut packets, &self.masks);
 
         let mut file = PcapNgWriter::new(BufWriter::new(out)).map_err(io_error)?;
         let options = vec![InterfaceDescriptionOption::IfTsResol(InterfaceTsResolution::NANO)];

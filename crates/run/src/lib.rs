@@ -83,7 +83,7 @@ pub use start::StartError;
 pub use sweep::{Measure, Point, RUNS_MAX, RunOfSweep, Sweep, Swept};
 pub use verify::Verified;
 
-use rumormill_experiment::{Gallery, Problems};
+use rumormill_experiment::{ComposeOptions, Gallery, Problems};
 
 /// The entry point for running experiments. Holds the experiments, the protocols and the peer command.
 #[derive(Clone)]
@@ -116,6 +116,13 @@ impl PeerCommand {
 }
 
 impl Workbench {
+    /// Sets how a Compose file is read, and keeps the secrets in those options for its programs.
+    #[must_use]
+    pub(crate) fn with_compose_options(self, options: ComposeOptions) -> Self {
+        let registry = self.registry.with_secrets(options.secrets());
+        Self { gallery: self.gallery.with_compose_options(options), registry, ..self }
+    }
+
     /// Validates a run request and fills in its defaults.
     ///
     /// # Errors

@@ -32,6 +32,7 @@ use std::time::Duration;
 
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::{Hazards, Tactic, Tactics};
+use rumormill_core::secrets::Masks;
 use rumormill_core::{ParameterError, Parameters};
 use rumormill_kernel::linux::{Safeguard, SafeguardsUsed};
 use rumormill_kernel::net::Addresses;
@@ -60,6 +61,7 @@ pub struct Deployment {
     /// The real paths that its hosts see, even in a [data folder](data_folders).
     visible: Vec<PathBuf>,
     addresses: Addresses,
+    masks: Masks,
     pub(crate) own_tests: OwnTests,
     pub(crate) workload: Option<Workload>,
     pub(crate) nodes: Option<Box<dyn NodeTest>>,
@@ -90,6 +92,7 @@ impl Deployment {
     pub(crate) fn new(declared: Vec<Declared>, folder: &Path, timeout: Duration) -> Self {
         Self {
             addresses: Addresses::new(&Vec::from_iter(declared.iter().map(|host| host.address))),
+            masks: Masks::NONE,
             own_tests: OwnTests::default(),
             declared,
             folder: folder.into(),
@@ -113,26 +116,15 @@ impl Deployment {
         }
     }
 
-    /// Reads the arguments of `servers(..)`.
+    /// Reads the arguments of `servers(..)`, whose secrets `masks` covers. `installation` has the files and the
+    /// variables of the hosts without an image.
     ///
     /// # Errors
     /// When the arguments are invalid, or an image cannot be opened.
     pub fn servers(
-        arguments: serde_json::Value,
-        folder: &Path,
-        timeout: Duration,
-        open: OpenImage<'_>,
-    ) -> Result<Arc<Self>, String> {
-        Self::servers_on(Installation::new(folder, &Environment::current()), arguments, folder, timeout, open)
-    }
-
-    /// Like [`Deployment::servers`], with these files and variables for the hosts without an image.
-    ///
-    /// # Errors
-    /// When the arguments are invalid, or an image cannot be opened.
-    pub fn servers_on(
         installation: Installation,
         arguments: serde_json::Value,
+        masks: Masks,
         folder: &Path,
         timeout: Duration,
         open: OpenImage<'_>,
@@ -170,6 +162,7 @@ impl Deployment {
             own_tests,
             installation,
             visible,
+            masks,
             ..Self::new(hosts, folder, timeout)
         };
         deployment.await_tasks();
@@ -178,7 +171,7 @@ impl Deployment {
 
     /// Returns the programs of a test whose hosts all run this code.
     #[must_use]
-    pub fn hosting(code: Code) -> Self {
+    pub fn hosting(code: Code, masks: Masks) -> Self {
         let host =
             Declared { command: code.command.clone(), environment: code.environment.clone(), ..Declared::default() };
         let mut deployment = Self::new(vec![host], Path::new("/"), code.timeout);
@@ -187,7 +180,7 @@ impl Deployment {
         if here.parent().is_some() {
             deployment.installation = deployment.installation.showing(&[rumormill_fs::project_around(&here).into()]);
         }
-        Self { has_power_cuts: true, code: Some(Arc::new(code)), ..deployment }
+        Self { has_power_cuts: true, code: Some(Arc::new(code)), masks, ..deployment }
     }
 
     /// Says whether the jobs [on its supervisors](Self::on_supervisor) call a user's code, which may start programs.
@@ -217,6 +210,12 @@ impl Deployment {
     pub(crate) fn template_host(&self) -> Option<HostSpec> {
         let host = self.code.as_ref().and_then(|_| self.host(&["template".into()], 0, &Parameters::default()).ok())?;
         Some(HostSpec { has_jitter: false, ..host })
+    }
+
+    /// Returns the masks for all that comes from its programs.
+    #[must_use]
+    pub fn masks(&self) -> &Masks {
+        &self.masks
     }
 
     /// Whether any host inherits variables. One with an image does not.

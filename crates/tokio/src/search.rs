@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use rumormill_core::coverage::Coverage;
 use rumormill_core::property::{Gap, Property};
+use rumormill_core::secrets::Masks;
 use rumormill_core::{Launch, ParameterError, Parameters, Value};
 use rumormill_search::testing::{Failure, Summary, replay_with};
 use rumormill_search::{Search, Subject};
@@ -78,7 +79,8 @@ impl Test {
     fn new(setup: Setup) -> Self {
         let cluster = Cluster::of(setup);
         let of_format_1 = hosted::switch_points().unwrap_or_default().of_format_1;
-        let deployment = Deployment::hosting(hosted::code(&cluster, setup)).with_former_switch_points(of_format_1);
+        let deployment =
+            Deployment::hosting(hosted::code(&cluster, setup), Masks::NONE).with_former_switch_points(of_format_1);
         let deployment = Arc::new(deployment.with_user_code(cluster.has_own_properties()));
         Self { cluster, deployment, has_published: Arc::default() }
     }

@@ -395,6 +395,8 @@ impl<'a> Coordinator<'a> {
     /// Merges the results and prints them as a local run would.
     fn finish(self, copy: Option<&Path>) -> CommandResult {
         let Self { workbench, report, results, interrupt, bar, budget } = self;
+        // The report replays failures, which need the job's secrets.
+        let workbench = &workbench.for_job(results.job());
         let is_incomplete = !results.missing().is_empty();
         let title = &results.job().name();
         let progress = |step: rumormill_run::Step<'_>| search_report::show_shrinking(&bar, step);

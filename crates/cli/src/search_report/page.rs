@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use rumormill_core::Outcome;
+use rumormill_core::secrets::Masks;
 use rumormill_run::{Cell, Effect, Found, Mutant, MutantFate, Row, RunRequest, Table, legend};
 use rumormill_trace::{Finding, Run, SearchPage, SearchRow, Trend};
 
@@ -30,7 +31,7 @@ impl Reporter<'_> {
         page.remarks = remarks(found, doubt, mutants);
         if let Some(table) = &found.table {
             page.services.clone_from(&table.services);
-            page.rows = table.rows.iter().map(|row| self.page_row(table, row)).collect();
+            page.rows = table.rows.iter().map(|row| self.page_row(table, row, &found.masks)).collect();
             page.legend = legend(table);
         }
         // The recordings are read when the page is rendered, so their folder must live until then.
@@ -44,12 +45,12 @@ impl Reporter<'_> {
         output::write_text(path, &page.html())
     }
 
-    fn page_row(&self, table: &Table, row: &Row) -> SearchRow {
+    fn page_row(&self, table: &Table, row: &Row, masks: &Masks) -> SearchRow {
         SearchRow {
             fault: row.fault.clone(),
             cells: row.cells.iter().map(|cell| (css_class(cell), cell.to_string())).collect(),
             failure: table::hidden_failure(row).map(String::from),
-            command: self.command.of(table, row),
+            command: self.command.of(table, row, masks),
         }
     }
 

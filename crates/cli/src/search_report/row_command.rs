@@ -1,7 +1,7 @@
 //! The command that replays a row of the table: the user's own `explore`, turned into a `run`.
 
 use clap::Args;
-use rumormill_core::secrets::mask;
+use rumormill_core::secrets::Masks;
 use rumormill_experiment::Gallery;
 use rumormill_run::{Row, Table};
 
@@ -11,7 +11,12 @@ use crate::options::long_option_name;
 
 /// The part of that command that all rows share: everything but the seed and the fault.
 #[derive(Clone)]
-pub(crate) struct RowCommand(String);
+pub(crate) struct RowCommand {
+    /// The assignments of variables that precede it.
+    environment: String,
+    /// Its arguments, which may contain secrets.
+    words: Vec<String>,
+}
 
 impl RowCommand {
     /// Builds the command from this process's arguments.
@@ -19,13 +24,14 @@ impl RowCommand {
         let words: Vec<String> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
         let environment = variable_assignments(&words, gallery);
         // `merge` and `collect` do not know the command line of the search.
-        let run = as_run(words).unwrap_or_else(|| "run FILE OPTIONS".into());
-        Self(format!("{environment}{} {run}", program()))
+        let words = as_run(words).unwrap_or_else(|| vec!["run".into(), "FILE".into(), "OPTIONS".into()]);
+        Self { environment, words }
     }
 
     /// Returns the whole command for one row.
-    pub(super) fn of(&self, table: &Table, row: &Row) -> String {
-        format!("{} --seed {} --fault {}", self.0, table.seed, shell_word(&row.fault))
+    pub(super) fn of(&self, table: &Table, row: &Row, masks: &Masks) -> String {
+        let run = Vec::from_iter(self.words.iter().map(|word| quoted(word, masks))).join(" ");
+        format!("{}{} {run} --seed {} --fault {}", self.environment, program(), table.seed, shell_word(&row.fault))
     }
 }
 
@@ -43,8 +49,8 @@ fn variable_assignments(words: &[String], gallery: &Gallery) -> String {
     assignments
 }
 
-/// Turns the arguments of `explore` into those of `run`, quoted for a shell. Returns `None` for any other command.
-fn as_run(words: Vec<String>) -> Option<String> {
+/// Turns the arguments of `explore` into those of `run`. Returns `None` for any other command.
+fn as_run(words: Vec<String>) -> Option<Vec<String>> {
     let mut words = without_search_options(words);
     let command = words.iter().position(|word| word == "explore")?;
     // A mutant's command stays `explore`, since `run` has no mutants. With one seed and one fault, it runs one row.
@@ -52,7 +58,7 @@ fn as_run(words: Vec<String>) -> Option<String> {
     if !is_mutant {
         words[command] = "run".into();
     }
-    Some(words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" "))
+    Some(words)
 }
 
 /// Removes the options that concern only a search, with their values.
@@ -81,6 +87,6 @@ fn without_search_options(words: Vec<String>) -> Vec<String> {
 }
 
 /// Quotes a word for a shell, with its secrets masked.
-fn quoted(word: &str) -> String {
-    if word.is_empty() { "''".into() } else { shell_word(&mask(word)) }
+fn quoted(word: &str, masks: &Masks) -> String {
+    if word.is_empty() { "''".into() } else { shell_word(&masks.mask(word)) }
 }

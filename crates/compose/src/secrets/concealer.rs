@@ -3,7 +3,6 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use rumormill_core::secrets::remember;
 use serde_json::Value as Json;
 
 use super::copies::{self, Ordinary};
@@ -35,18 +34,6 @@ impl Concealer {
             self.values.borrow_mut().insert(reference.clone(), value.clone());
             self.references.borrow_mut().entry(value).or_insert(reference);
         }
-    }
-
-    /// Conceals the values of `--test-command`. No file has their secrets, so another process needs them as variables.
-    pub(crate) fn conceal_options(&self, test_commands: &mut [String]) {
-        let mut literals = Literals::default();
-        for command in test_commands {
-            *command = literals.conceal_option(command);
-        }
-        for (name, value) in &literals.values {
-            remember(name, value);
-        }
-        self.add_literals(literals);
     }
 
     /// Returns a variable's value with references in place of its secrets. `file` has the variable.

@@ -1,9 +1,9 @@
-//! Looks up the values of references when the hosts are about to run, and masks them in all output from then on.
+//! Looks up the values of references when the hosts are about to run, and collects the texts to mask in their output.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use rumormill_core::secrets::{mask_from_now_on, remembered};
+use rumormill_core::secrets::Masks;
 use serde_json::Value as Json;
 
 use super::copies::Ordinary;
@@ -26,6 +26,8 @@ pub struct Sources<'a> {
     pub environment: &'a dyn Fn(&str) -> Option<String>,
     /// The values that a pack has brought, by their references.
     pub packed: &'a BTreeMap<String, String>,
+    /// The values that the command line or the job of a cluster has brought, by their references.
+    pub given: &'a BTreeMap<String, String>,
     /// Reads the literals of an experiment file.
     pub read_experiment: &'a dyn Fn(&Path) -> Literals,
 }
@@ -51,16 +53,19 @@ pub struct Secret {
     pub value: String,
 }
 
-/// Replaces each reference in the arguments of `servers(..)` with its value. From now on, this process masks those values,
-/// the contents of the files that are mounted as secrets, and the credentials in `.env` and in mounted settings.
-/// `folder` is the experiment's.
+/// Replaces each reference in the arguments of `servers(..)` with its value. `folder` is the experiment's.
+///
+/// The masks cover those values, the contents of the files that are mounted as secrets, and the credentials in `.env`
+/// and in mounted settings.
 ///
 /// # Errors
 /// When a value cannot be found. The message names all that are missing.
-pub fn fill(arguments: &mut Json, folder: &Path, sources: &Sources) -> Result<Secrets, String> {
+pub fn fill(arguments: &mut Json, folder: &Path, sources: &Sources) -> Result<(Secrets, Masks), String> {
     // In the experiment of a Compose file, the requests of the HTTP clients come from that file too.
     let is_compose_file = arguments.get("compose_options").is_some();
-    let Some(hosts) = arguments.get_mut("hosts").and_then(Json::as_array_mut) else { return Ok(Secrets::default()) };
+    let Some(hosts) = arguments.get_mut("hosts").and_then(Json::as_array_mut) else {
+        return Ok((Secrets::default(), Masks::NONE));
+    };
     let mut filler = Filler::new(folder, sources);
     for host in hosts.iter_mut() {
         let is_service = is_compose_file || host["from_compose"] == true;
@@ -75,9 +80,10 @@ pub fn fill(arguments: &mut Json, folder: &Path, sources: &Sources) -> Result<Se
     // A program can read `.env` through a mount.
     outside.extend(credentials_in(&defaults));
     let ordinary = Ordinary::of(hosts);
+    let mut texts = Vec::new();
     for secret in secrets.values.values() {
         match secret.written_in {
-            Some(_) => mask_from_now_on(ordinary.forms_of(&secret.value)),
+            Some(_) => texts.extend(ordinary.forms_of(&secret.value)),
             None => outside.push(secret.value.clone()),
         }
     }
@@ -88,15 +94,15 @@ pub fn fill(arguments: &mut Json, folder: &Path, sources: &Sources) -> Result<Se
         add_mounted_credentials(&folder.join(source), 2, &mut in_settings);
     }
     for value in in_settings {
-        mask_from_now_on(ordinary.forms_of(&value));
+        texts.extend(ordinary.forms_of(&value));
     }
     for value in outside {
-        mask_from_now_on(ordinary.forms_of(&value));
+        texts.extend(ordinary.forms_of(&value));
         if ordinary.is_distinct(value.trim()) {
             secrets.distinct.push(value.trim().into());
         }
     }
-    Ok(secrets)
+    Ok((secrets, Masks::new(texts)))
 }
 
 fn credentials_in(variables: &Variables) -> Vec<String> {
@@ -109,12 +115,15 @@ fn credentials_in(variables: &Variables) -> Vec<String> {
     credentials
 }
 
-/// Masks the credentials among these variables in all output from now on.
-pub fn mask_variables(variables: &BTreeMap<String, String>) {
+/// Returns the masks for the credentials among these variables.
+#[must_use]
+pub fn masks_of_variables(variables: &BTreeMap<String, String>) -> Masks {
+    let mut texts = Vec::new();
     let ordinary = Ordinary::of(&[]);
     for credential in credentials_in(variables) {
-        mask_from_now_on(ordinary.forms_of(&credential));
+        texts.extend(ordinary.forms_of(&credential));
     }
+    Masks::new(texts)
 }
 
 struct Filler<'a> {
@@ -181,7 +190,8 @@ impl<'a> Filler<'a> {
     fn value_of(&mut self, text: &str) -> String {
         let reference = Reference::parse(text);
         let packed = self.sources.packed.get(text).cloned();
-        let Some(value) = packed.or_else(|| self.in_project(reference)).or_else(|| remembered().remove(text)) else {
+        let given = self.sources.given.get(text).cloned();
+        let Some(value) = packed.or_else(|| self.in_project(reference)).or(given) else {
             let file = reference.written_in().or(reference.file).unwrap_or(DOT_ENV).trim_start_matches(RAW);
             let folder = if reference.written_in().is_some() { self.folder } else { self.sources.folder };
             let (name, file) = (reference.name, folder.join(file));

@@ -37,7 +37,7 @@ pub struct Literals {
     /// The file, as a reference has it. Those of the command line have none.
     file: Option<String>,
     /// The values by their names. A value has a name for each place.
-    pub(super) values: BTreeMap<String, String>,
+    pub(crate) values: BTreeMap<String, String>,
     /// The reference of each value, which has its first name.
     pub(super) references: BTreeMap<String, String>,
     /// The variables whose values become part of a secret, as in `ADMIN_PASSWORD: ${ADMIN}`.
@@ -87,6 +87,15 @@ impl Literals {
         literals
     }
 
+    /// Conceals those in the values of `--test-command`.
+    pub(crate) fn of_test_commands(commands: &mut [String]) -> Self {
+        let mut literals = Self::default();
+        for command in commands {
+            *command = literals.conceal_option(command);
+        }
+        literals
+    }
+
     /// Returns the source of their file with `***` in their place.
     #[must_use]
     pub fn mask(&self, source: &str, hosts: &[Json]) -> String {
@@ -94,7 +103,7 @@ impl Literals {
     }
 
     /// Conceals those in a value of `--test-command`.
-    pub(super) fn conceal_option(&mut self, text: &str) -> String {
+    fn conceal_option(&mut self, text: &str) -> String {
         let Some((service, command)) = text.split_once(':') else { return text.into() };
         let place = Place { owner: "test-command", is_parsed: false, depth: 0 };
         format!("{service}:{}", self.conceal(place, "", parts::around_references(command), false).concat())

@@ -52,13 +52,24 @@ fn filled(
     folder: &Path,
     environment: &dyn Fn(&str) -> Option<String>,
 ) -> Result<Vec<Value>, String> {
-    let sources = Sources { folder, environment, packed: &BTreeMap::new(), read_experiment: &|_| Literals::default() };
+    filled_with(hosts, folder, environment, &BTreeMap::new())
+}
+
+/// The same, with the values that the command line has given.
+fn filled_with(
+    hosts: Vec<Value>,
+    folder: &Path,
+    environment: &dyn Fn(&str) -> Option<String>,
+    given: &BTreeMap<String, String>,
+) -> Result<Vec<Value>, String> {
+    let sources =
+        Sources { folder, environment, packed: &BTreeMap::new(), given, read_experiment: &|_| Literals::default() };
     let mut arguments = serde_json::json!({ "hosts": hosts });
     rumormill_compose::fill_secrets(&mut arguments, folder, &sources)?;
     Ok(arguments["hosts"].as_array().unwrap().clone())
 }
 
-/// The same, with the fields of [`Options`].
+/// Like [`read`], with the fields of [`Options`].
 fn read_with(files: &[(&str, &str)], options: Value) -> Result<Stack, Error> {
     let folder = folder_with(files);
     let options: Options = serde_json::from_value(options).unwrap();

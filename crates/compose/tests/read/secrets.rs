@@ -3,7 +3,7 @@
 use rumormill_compose::Options;
 use serde_json::json;
 
-use crate::{filled, folder_with, read_with, service};
+use crate::{filled, filled_with, folder_with, read_with, service};
 
 const FILE: &str = r#"
 x-common: &common {ANCHORED_TOKEN: hush-anchored}
@@ -85,11 +85,13 @@ fn a_literal_is_found_again_after_edits_and_named_when_it_is_gone() {
 #[test]
 fn a_test_command_keeps_its_form_without_its_secret() {
     let text = service("command: [a]");
-    let hosts =
-        read_with(&[("compose.yaml", &text)], json!({"test_commands": ["a: /tests --token=hush"]})).unwrap().hosts;
+    let options = json!({"test_commands": ["a: /tests --token=hush"]});
+    let hosts = read_with(&[("compose.yaml", &text)], options.clone()).unwrap().hosts;
     assert_eq!(hosts[0]["test"], json!(["/tests", "--token={secret:TEST_COMMAND_TOKEN}"]));
+    assert!(filled(hosts.clone(), "/nowhere".as_ref(), &crate::variable).is_err());
+    let given = serde_json::from_value::<Options>(options).unwrap().secrets();
     assert_eq!(
-        filled(hosts, "/nowhere".as_ref(), &crate::variable).unwrap()[0]["test"],
+        filled_with(hosts, "/nowhere".as_ref(), &crate::variable, &given).unwrap()[0]["test"],
         json!(["/tests", "--token=hush"])
     );
 }

@@ -4,6 +4,8 @@ mod arguments;
 
 use std::collections::BTreeMap;
 
+use rumormill_core::secrets::Masks;
+
 use super::prelude::*;
 use super::{Call, Completion, Exit};
 
@@ -22,6 +24,7 @@ pub struct Names {
 #[derive(Clone)]
 pub(super) struct CallLog {
     names: Names,
+    masks: Masks,
     lines: Vec<String>,
     /// The calls that have yet to return.
     pending: BTreeMap<Tid, Call>,
@@ -56,9 +59,10 @@ impl CallLog {
 }
 
 impl Kernel {
-    /// Logs the system calls from now on.
-    pub fn log_calls(&mut self, names: Names) {
-        self.call_log = Some(Box::new(CallLog { names, lines: Vec::new(), pending: BTreeMap::new(), open: None }));
+    /// Logs the system calls from now on, with these masks for their data.
+    pub fn log_calls(&mut self, names: Names, masks: Masks) {
+        self.call_log =
+            Some(Box::new(CallLog { names, masks, lines: Vec::new(), pending: BTreeMap::new(), open: None }));
     }
 
     /// Returns the new lines of that log.
@@ -94,7 +98,7 @@ impl Kernel {
 impl Context<'_> {
     pub(super) fn log_call(&mut self, call: Call) {
         let Some(mut log) = self.kernel.call_log.take() else { return };
-        let text = format!("{}({}", call.name(), arguments::at_entry(self, call));
+        let text = format!("{}({}", call.name(), arguments::at_entry(self, call, &log.masks));
         log.add_line(self.tid, self.kernel.clocks.monotonic, &text);
         log.pending.insert(self.tid, call);
         log.open = Some(self.tid);
@@ -113,7 +117,8 @@ impl Context<'_> {
                 Completion::Restart => (None, "? ERESTARTSYS (To be restarted)".into()),
                 Completion::Unchanged => (None, "0".into()),
             };
-            log.finish(self.tid, self.kernel.clocks.monotonic, &arguments::at_exit(self, call, value), &result);
+            let rest = arguments::at_exit(self, call, value, &log.masks);
+            log.finish(self.tid, self.kernel.clocks.monotonic, &rest, &result);
         }
         self.kernel.call_log = Some(log);
     }

@@ -92,7 +92,8 @@ impl Network {
     }
 
     pub(super) fn emit_to(&mut self, host: u32, from: SocketAddr, to: SocketAddr, body: Body) {
-        let packet = Packet { is_v6: to.is_ipv6(), source_port: from.port(), destination_port: to.port(), body };
+        let packet =
+            Packet { is_v6: to.is_ipv6(), source_port: from.port(), destination_port: to.port(), body, masks: None };
         self.outbox.push((host, packet));
     }
 

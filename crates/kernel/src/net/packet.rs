@@ -10,6 +10,7 @@ use std::fmt::{self, Debug, Display};
 use std::net::IpAddr;
 
 use rumormill_core::facts::Payload;
+use rumormill_core::secrets::Masks;
 use rumormill_core::trace::{TCP_CONTROL, TCP_RETRANSMISSION};
 use rumormill_core::{Bytes, Wire};
 use serde::{Deserialize, Serialize};
@@ -31,6 +32,18 @@ pub struct Packet {
     pub(super) source_port: u16,
     pub(super) destination_port: u16,
     pub(super) body: Body,
+    /// The masks for its data, which are no part of its encoding. A new or a decoded packet has none. It may hold any
+    /// secret, so it shows only the length of its data.
+    #[serde(skip)]
+    pub(super) masks: Option<Masks>,
+}
+
+impl Packet {
+    /// Lets the packet show its data, with these masks.
+    #[must_use]
+    pub fn with_masks(self, masks: &Masks) -> Self {
+        Self { masks: Some(masks.clone()), ..self }
+    }
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -121,14 +134,16 @@ impl Wire for Packet {
     }
 
     fn packet_payload(&self) -> Option<Payload> {
+        let masks = self.masks.as_ref();
         let (data, shown) = match &self.body {
             Body::Segment(Segment { data, .. }) if data.is_empty() => return Some(Payload::Empty),
-            Body::Segment(segment) => (&segment.data, contents(segment).to_string()),
+            Body::Segment(segment) => (&segment.data, contents(segment, masks).to_string()),
             Body::Datagram { data, .. } | Body::MarkedDatagram { data, .. } => (data, format!("{self:?}")),
             Body::PortUnreachable | Body::Icmp { .. } => return None,
         };
+        let Some(masks) = masks else { return Some(Payload::Binary(shown)) };
         let is_text = http_kind(data).is_some() || readable(data).is_some();
-        let shown = words::of(&rumormill_core::secrets::mask_bytes(data), is_text).unwrap_or(shown);
+        let shown = words::of(&masks.mask_bytes(data), is_text).unwrap_or(shown);
         Some(if is_text { Payload::Text(shown) } else { Payload::Binary(shown) })
     }
 }
@@ -141,12 +156,13 @@ fn http_kind(data: &[u8]) -> Option<&'static str> {
 impl Debug for Packet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (from, to) = (self.source_port, self.destination_port);
+        let masks = self.masks.as_ref();
         match &self.body {
             Body::MarkedDatagram { data, group: Some(group), .. } => {
-                write!(f, "{} (UDP {from}→{to} of {group})", payload(data))
+                write!(f, "{} (UDP {from}→{to} of {group})", payload(data, masks))
             }
             Body::Datagram { data, .. } | Body::MarkedDatagram { data, .. } => {
-                write!(f, "{} (UDP {from}→{to})", payload(data))
+                write!(f, "{} (UDP {from}→{to})", payload(data, masks))
             }
             Body::PortUnreachable => write!(f, "UDP port {from} is unreachable"),
             Body::Icmp { data, .. } => match (data.first().copied().unwrap_or_default(), echo_types(self.is_v6)) {
@@ -154,12 +170,12 @@ impl Debug for Packet {
                 (kind, [_, reply]) if kind == reply => f.write_str("echo reply"),
                 (kind, _) => write!(f, "ICMP of type {kind}"),
             },
-            Body::Segment(segment) => write!(f, "{} (TCP {from}→{to})", contents(segment)),
+            Body::Segment(segment) => write!(f, "{} (TCP {from}→{to})", contents(segment, masks)),
         }
     }
 }
 
-fn contents(Segment { flag, data, .. }: &Segment) -> impl Display {
+fn contents(Segment { flag, data, .. }: &Segment, masks: Option<&Masks>) -> impl Display {
     fmt::from_fn(move |f| match flag {
         Flag::Syn => f.write_str("connect"),
         Flag::SynAck => f.write_str("accept"),
@@ -167,15 +183,16 @@ fn contents(Segment { flag, data, .. }: &Segment) -> impl Display {
         Flag::Reset => f.write_str("reset"),
         Flag::Ack if data.is_empty() => f.write_str("acknowledgement"),
         Flag::Fin if data.is_empty() => f.write_str("close"),
-        Flag::Ack => payload(data).fmt(f),
-        Flag::Fin => write!(f, "{}, then close", payload(data)),
+        Flag::Ack => payload(data, masks).fmt(f),
+        Flag::Fin => write!(f, "{}, then close", payload(data, masks)),
     })
 }
 
 /// Shows HTTP/1 as its first line and its body, and anything else as quoted text with escapes.
-fn payload(data: &[u8]) -> impl Display {
+fn payload(data: &[u8], masks: Option<&Masks>) -> impl Display {
     fmt::from_fn(move |f| {
-        let data = &*rumormill_core::secrets::mask_bytes(data);
+        let Some(masks) = masks else { return write!(f, "{} bytes", data.len()) };
+        let data = &*masks.mask_bytes(data);
         let find = |text: &[u8]| data.windows(text.len()).position(|it| it == text);
         let Some(line) = http_kind(data).and(find(b"\r\n")).map(|end| String::from_utf8_lossy(&data[..end])) else {
             return quoted(data, f);
@@ -212,6 +229,8 @@ fn readable(data: &[u8]) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
+    use rumormill_core::secrets::{Masked, Scope};
+
     use super::*;
 
     #[test]
@@ -225,8 +244,24 @@ mod tests {
             (b"\x00\xff", "TCP data", r#"b"\x00\xff""#),
         ] {
             let body = Body::Segment(Segment { data: data.into(), ..Segment::bare([0; 2], Flag::Ack) });
-            let packet = Packet { is_v6: false, source_port: 1, destination_port: 80, body };
+            let packet = Packet { is_v6: false, source_port: 1, destination_port: 80, body, masks: Some(Masks::NONE) };
             assert_eq!((packet.kind(), format!("{packet:?}")), (kind, format!("{text} (TCP 1→80)")));
         }
+    }
+
+    #[test]
+    fn data_is_shown_only_through_masks_which_are_not_encoded() {
+        let body = Body::Datagram { data: b"AUTH hush-one"[..].into(), is_connected: false };
+        let bare = Packet { is_v6: false, source_port: 1, destination_port: 53, body, masks: None };
+        let masks = Masks::new(vec![Masked { text: "hush-one".into(), scope: Scope::Anywhere }]);
+        let masked = bare.clone().with_masks(&masks);
+        assert_eq!(format!("{masked:?}"), "`AUTH ***` (UDP 1→53)");
+        assert_eq!(masked.measure().hash, bare.measure().hash);
+
+        let mut encoded = Vec::new();
+        masked.encode(&mut encoded);
+        let decoded = Packet::decode(&encoded).unwrap();
+        assert_eq!(format!("{decoded:?}"), "13 bytes (UDP 1→53)");
+        assert!(matches!(decoded.packet_payload(), Some(Payload::Binary(text)) if !text.contains("hush")));
     }
 }

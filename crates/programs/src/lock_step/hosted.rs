@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use rumormill_core::behaviour::Behaviour;
 use rumormill_core::facts::Complaint;
+use rumormill_core::secrets::Masks;
 use rumormill_core::{Context, ParameterError, Parameters, PeerId, Rng};
 use rumormill_search::lock_step::wire::{Effect, Handle, Reply};
 use rumormill_supervisor::{Code, Deployment, Installation, Reaction, Stimulus, Supervised};
@@ -86,17 +87,18 @@ fn with_fixed_paths(program: &HostedProgram) -> (Installation, HostedProgram) {
 }
 
 impl Supervisors {
-    pub(super) fn new(program: &HostedProgram, timeout: Duration, snapshot_memory: usize) -> Self {
+    pub(super) fn new(program: &HostedProgram, masks: &Masks, timeout: Duration, snapshot_memory: usize) -> Self {
         let (installation, program) = with_fixed_paths(program);
         let invocation = python::of_hosts(program.interpreter, &program.target);
-        let mut programs = Deployment::hosting(Code {
+        let code = Code {
             command: invocation.command,
             environment: program.variables.into_iter().chain(invocation.environment).collect(),
             greeting: format!("{}\n", program.greeting),
             switch_points: Arc::default(),
             timeout,
             timeout_setting: "`timeout` in the experiment",
-        });
+        };
+        let mut programs = Deployment::hosting(code, masks.clone());
         // The child has named all that a host needs. Other variables would move its objects, and so reorder sets.
         programs.install(installation);
         programs.set_snapshot_memory(snapshot_memory);
@@ -159,10 +161,11 @@ impl Process {
             Input::Request(text) => Stimulus::Order(text.replace('\n', " ")),
             Input::Stop => Stimulus::Stop,
         });
+        let masks = cx.config.host.masks();
         let mut state = None;
         while let Some(stimulus) = next.take() {
             let Reaction { reports, has_ended, .. } =
-                self.supervised.react(cx, &hosts.config, stimulus, message, timer);
+                self.supervised.react(cx, &hosts.config, stimulus, |packet| message(packet, masks), timer);
             for report in reports {
                 match serde_json::from_str(&report) {
                     Ok(Report::State(new)) => state = Some(new),

@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use rumormill_core::facts::Complaint;
+use rumormill_core::secrets::Masks;
 use rumormill_core::{Context, ParameterError, Parameters};
 use rumormill_search::lock_step::wire::Reply;
 
@@ -19,7 +20,7 @@ pub(super) enum Hosts {}
 pub(super) struct Process;
 
 impl Supervisors {
-    pub(super) fn new(_: &HostedProgram, _: Duration, _: usize) -> Self {
+    pub(super) fn new(_: &HostedProgram, _: &Masks, _: Duration, _: usize) -> Self {
         Self
     }
 

@@ -1,6 +1,7 @@
 //! The packets of simulated hosts as the messages of a lock-step program.
 #![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
 
+use rumormill_core::secrets::Masks;
 use rumormill_core::{Measure, Wire};
 use rumormill_kernel::net::Packet;
 use rumormill_search::lock_step::wire::{Description, Octets};
@@ -13,12 +14,12 @@ pub(crate) fn packet_of(message: &Message) -> Option<Packet> {
     Packet::decode(&bytes).ok()
 }
 
-pub(super) fn message(packet: Packet) -> Message {
+pub(super) fn message(packet: Packet, masks: &Masks) -> Message {
     let Measure { bytes, hash } = packet.measure();
     let mut encoded = Vec::new();
     packet.encode(&mut encoded);
     let body = to_raw_value(&Octets(encoded)).expect("a string is JSON");
-    Message::new(packet.kind(), body, Some(Description { text: format!("{packet:?}"), bytes, hash }))
+    Message::new(packet.kind(), body, Some(Description { text: format!("{packet:?}"), bytes, hash }), Some(masks))
         .expect("packets have only a few kinds")
 }
 

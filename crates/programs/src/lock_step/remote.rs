@@ -7,7 +7,6 @@ use rumormill_core::behaviour::Behaviour;
 use rumormill_core::coverage::hash;
 use rumormill_core::dynamic::{self, Dynamic};
 use rumormill_core::facts::{ClientCall, Complaint};
-use rumormill_core::secrets::mask;
 use rumormill_core::trace::{CLIENT, GAVE_UP, OUTPUT};
 use rumormill_core::view::NOTES;
 use rumormill_core::{
@@ -235,9 +234,10 @@ fn answer(cx: &Context<'_, Remote>, inquiry: Inquiry) -> Vec<Octets> {
 }
 
 pub(super) fn apply(cx: &mut Context<'_, Remote>, effect: Effect) -> Result<(), String> {
+    let masks = cx.config.host.masks();
     match effect {
         Effect::Send { to, kind, body, description } => {
-            let message = Message::new(&kind, body, description)?;
+            let message = Message::new(&kind, body, description, Some(masks))?;
             to.into_iter().for_each(|to| cx.send(id(cx, to), message.clone()));
         }
         Effect::Timer { after, body, text } => cx.set_timer(Duration::from_nanos(after), Timer { body, text }),
@@ -247,8 +247,8 @@ pub(super) fn apply(cx: &mut Context<'_, Remote>, effect: Effect) -> Result<(), 
         Effect::Done => cx.done(),
         Effect::Complete(id, result) => cx.complete(id, &result),
         Effect::Indicate(text) => cx.indicate(Text(text)),
-        Effect::Note(text) => cx.note(mask(&text)),
-        Effect::Warn(text) => cx.warn(mask(&text)),
+        Effect::Note(text) => cx.note(masks.mask(&text)),
+        Effect::Warn(text) => cx.warn(masks.mask(&text)),
         Effect::Halt(why) => cx.halt(why),
         Effect::Reach(point) => cx.reach(intern(&point)?),
         Effect::Enter(state) => cx.enter(&state),

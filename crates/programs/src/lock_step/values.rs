@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use rumormill_core::facts::Payload;
+use rumormill_core::secrets::Masks;
 use rumormill_core::{Measure, Wire};
 use rumormill_search::lock_step::wire::{Command, Description, Effect, Hello, Reply};
 use rumormill_supervisor::texts::intern;
@@ -20,11 +21,18 @@ struct Parts {
     kind: &'static str,
     body: Box<RawValue>,
     description: Option<Description>,
+    /// The masks for a packet in its body. A decoded message has none.
+    masks: Option<Masks>,
 }
 
 impl Message {
-    pub(super) fn new(kind: &str, body: Box<RawValue>, description: Option<Description>) -> Result<Self, String> {
-        Ok(Self(Arc::new(Parts { kind: intern(kind)?, body, description })))
+    pub(super) fn new(
+        kind: &str,
+        body: Box<RawValue>,
+        description: Option<Description>,
+        masks: Option<&Masks>,
+    ) -> Result<Self, String> {
+        Ok(Self(Arc::new(Parts { kind: intern(kind)?, body, description, masks: masks.cloned() })))
     }
 
     pub(super) fn body(&self) -> &RawValue {
@@ -49,7 +57,11 @@ impl Wire for Message {
 
     fn packet_payload(&self) -> Option<Payload> {
         // Another message may happen to decode as a packet.
-        packet_of(self).filter(|packet| packet.kind() == self.kind())?.packet_payload()
+        let packet = packet_of(self).filter(|packet| packet.kind() == self.kind())?;
+        match &self.0.masks {
+            Some(masks) => packet.with_masks(masks).packet_payload(),
+            None => packet.packet_payload(),
+        }
     }
 }
 
@@ -70,7 +82,7 @@ impl<'de> Deserialize<'de> for Message {
         let (kind, body, description) = <(&str, &str, _)>::deserialize(deserializer)?;
         // Commands are newline-delimited, so the body must not contain line breaks.
         let body = RawValue::from_string(body.replace('\n', " ")).map_err(serde::de::Error::custom)?;
-        Self::new(kind, body, description).map_err(serde::de::Error::custom)
+        Self::new(kind, body, description, None).map_err(serde::de::Error::custom)
     }
 }
 
@@ -105,7 +117,7 @@ pub fn fuzz(bytes: &[u8]) {
         let Ok(Reply::Effects(effects)) = serde_json::from_slice(line) else { continue };
         for effect in effects {
             if let Effect::Send { kind, body, description, .. } = effect
-                && let Ok(message) = Message::new(&kind, body, description)
+                && let Ok(message) = Message::new(&kind, body, description, None)
             {
                 let mut encoded = Vec::new();
                 message.encode(&mut encoded);

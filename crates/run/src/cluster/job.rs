@@ -5,7 +5,6 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use rumormill_core::secrets;
 use rumormill_experiment::{ComposeOptions, Experiment, Problem, Problems, ProgramKind, Values};
 use rumormill_programs::python::{self, Interpreter};
 use serde::{Deserialize, Serialize};
@@ -108,9 +107,11 @@ impl Workbench {
         Ok(job)
     }
 
-    /// Returns a workbench that reads a Compose file as the job's submitter did.
-    pub(super) fn for_job(&self, job: &Job) -> Self {
-        Self { gallery: self.gallery.clone().with_compose_options(job.compose.clone()), ..self.clone() }
+    /// Returns a workbench that reads a Compose file as the job's submitter did, and has the job's secrets.
+    #[must_use]
+    pub fn for_job(&self, job: &Job) -> Self {
+        let workbench = self.clone().with_compose_options(job.compose.clone());
+        Self { registry: workbench.registry.with_secrets(job.secrets.clone()), ..workbench }
     }
 
     /// Builds the job's run request for this machine. Uses the first experiment that matches the job's fingerprint,
@@ -126,9 +127,6 @@ impl Workbench {
             let message = format!("the job is of a different build ({}) than this program ({ours})", job.build);
             return Err(Problem::new(message).next("use one executable for all shards and for the merge").into());
         }
-        for (reference, value) in &job.secrets {
-            secrets::remember(reference, value);
-        }
         let gallery = self.for_job(job).gallery;
         for name in job.experiment_names(copy, may_use_original) {
             if let Ok(experiment) = gallery.find(&name)
@@ -143,11 +141,14 @@ impl Workbench {
 
     /// Returns the job as it is sent to other hosts, with its secrets, and the files that go with it.
     pub(super) fn bundle_of(&self, job: &Job, copy: Option<&Path>) -> Result<(Job, Bundle), Problems> {
-        let experiment = self.for_job(job).gallery.find(&self.order_of(job, copy, true)?.experiment)?;
+        let workbench = self.for_job(job);
+        let experiment = workbench.gallery.find(&self.order_of(job, copy, true)?.experiment)?;
         let bundle = Bundle::of(&experiment, &job.all_values(&experiment)).map_err(problem)?;
         let mut secrets = BTreeMap::new();
         if let Some(program) = experiment.program() {
-            let (_, found) = program.arguments_with_secrets(&program.folder, &BTreeMap::new()).map_err(Problem::new)?;
+            let given = &workbench.registry.given_secrets;
+            let (_, found, _) =
+                program.arguments_with_secrets(&program.folder, &BTreeMap::new(), given).map_err(Problem::new)?;
             secrets.extend(found.values.into_iter().map(|(reference, secret)| (reference, secret.value)));
         }
         Ok((Job { file: bundle::file_of(&experiment), secrets, ..job.clone() }, bundle))

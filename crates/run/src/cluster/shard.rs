@@ -273,17 +273,18 @@ impl Workbench {
             return Err(problem(format!("the job has shards 1 to {}, and no shard {number}", job.shards)));
         }
         let run_request = self.order_of(job, copy, false)?;
+        let workbench = self.for_job(job);
         let code = match copy {
             // All copies come from one bundle, so their code cannot differ.
             Some(_) => Code::default(),
-            None => Code::of(&self.for_job(job).gallery.find(&run_request.experiment)?).map_err(problem)?,
+            None => Code::of(&workbench.gallery.find(&run_request.experiment)?).map_err(problem)?,
         };
         let payload = if let Some(sweep) = job.sweep(run_request.clone()) {
             let stride = (number as usize - 1, job.shards as usize);
-            let runs = self.sweep_strided(&sweep, stride, threads, &|_| progress(), cancel)?;
+            let runs = workbench.sweep_strided(&sweep, stride, threads, &|_| progress(), cancel)?;
             Payload::Sweep(runs.into_iter().map(StoredRun::from).collect())
         } else {
-            let prepared = self.prepare_search(&SearchRequest { threads, ..job.search_request(run_request) })?;
+            let prepared = workbench.prepare_search(&SearchRequest { threads, ..job.search_request(run_request) })?;
             let search = prepared.search()?.watch(|_| progress(), cancel);
             let part = match job.seeds_of(number) {
                 Some(seeds) => search.run_part(seeds),

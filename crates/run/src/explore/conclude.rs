@@ -60,6 +60,7 @@ impl Prepared {
         let failure = if failures.is_empty() || nondeterminism.is_some() { None } else { Some(failures.remove(0)) };
         Ok(Found {
             table,
+            masks: self.protocol.masks(),
             basis: if has_passed { self.basis.clone() } else { Vec::new() },
             held: summary.seeds,
             cancelled: is_cancelled,

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use rumormill_core::secrets::Masks;
 use rumormill_search::testing::Summary;
 use rumormill_search::{Cause, Growth, Inconclusive, Table};
 use rumormill_sim::subject::code::CodeReached;
@@ -44,6 +45,9 @@ pub struct Found {
     /// For a Compose file: what each fault does to each service.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub table: Option<Table>,
+    /// The masks for the secrets of the programs, which the command that replays a row may contain.
+    #[serde(skip)]
+    pub masks: Masks,
     /// For a Compose file that passes: sentences on what was checked, and what was not.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub basis: Vec<String>,

@@ -8,6 +8,7 @@ use std::sync::{Once, PoisonError};
 
 use rumormill_core::Outcome;
 use rumormill_core::facts::quotation::without_output;
+use rumormill_core::secrets::Masks;
 use rumormill_experiment::{Problem, ProgramKind};
 use rumormill_search::{Cause, Progress, Search, Table};
 use rumormill_sim::{Report, Settings};
@@ -43,8 +44,8 @@ pub enum Step<'a> {
         /// The number of rows in the whole table, including those that have not run yet.
         rows: usize,
     },
-    /// The [`Table`] is complete, and the seeds follow.
-    Table(&'a Table),
+    /// The [`Table`] is complete, and the seeds follow. The masks are [`Found::masks`](crate::Found::masks).
+    Table(&'a Table, &'a Masks),
 }
 
 /// The first failing run of a cause, as it was found.
@@ -147,7 +148,7 @@ impl Watcher<'_> {
                 }
                 (self.progress)(Step::Tabled { rows });
             }
-            Progress::Table(table) => (self.progress)(Step::Table(table)),
+            Progress::Table(table) => (self.progress)(Step::Table(table, &self.prepared.protocol.masks())),
             Progress::Found { settings, report } => {
                 self.prepared.record_unshrunk(settings, report, "it will be shrunk at the end");
             }

@@ -3,6 +3,7 @@
 //! A recorded run is untrusted, so the command in its source is never executed. The program is looked up by name among
 //! the local experiment files instead, unless the source is [the user's own](own_projects).
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
 use rumormill_experiment::{Experiment, Problem, Program, did_you_mean};
@@ -17,6 +18,13 @@ pub(crate) const MUTANT: &str = "mutant";
 type Found = Result<Arc<dyn Runnable>, Problem>;
 
 impl Registry {
+    /// Adds the values of secrets that no file may have, by their references.
+    #[must_use]
+    pub fn with_secrets(mut self, values: BTreeMap<String, String>) -> Self {
+        self.given_secrets.extend(values);
+        self
+    }
+
     /// Returns an experiment's protocol. A lock-step program is restarted, so that edits take effect.
     pub(crate) fn protocol_of(&self, experiment: &Experiment) -> Found {
         own_projects::remember(experiment);
@@ -40,7 +48,7 @@ impl Registry {
         }
         let name = program.name.clone();
         self.programs.lock().unwrap_or_else(PoisonError::into_inner).insert(name.clone(), program.clone());
-        let protocol = program::load(program, self.snapshot_memory, self.note)?;
+        let protocol = program::load(program, self)?;
 
         let mut warnings = self.warnings.lock().unwrap_or_else(PoisonError::into_inner);
         let reported = warnings.insert(name, protocol.warnings().into()).unwrap_or_default();

@@ -20,6 +20,7 @@ use rumormill_core::chart::Chart;
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::plan::{Fault, Plan};
 use rumormill_core::property::Property;
+use rumormill_core::secrets::Masks;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Protocol, Wire};
 use rumormill_experiment::Program;
@@ -53,6 +54,8 @@ pub struct Registry {
     snapshot_memory: Option<u64>,
     /// The `fsync` or file lock that the kernel of every server ignores, in a mutation test.
     mutant: Option<String>,
+    /// The values of the secrets that the command line or the job of a cluster has brought, by their references.
+    pub(crate) given_secrets: BTreeMap<String, String>,
     /// The cluster on which real processes run, if not on this machine.
     pub(crate) cluster: Option<Arc<crate::cluster::Cluster>>,
 }
@@ -148,7 +151,7 @@ impl Registry {
         let assignment = Assignment::read(std::io::stdin().lock())?;
         if let Some(program) = program::of_assignment(&assignment) {
             let protocol =
-                program::load(program, None, None).map_err(|error| PeerProcessError::Program(error.to_string()))?;
+                program::load(program, self).map_err(|error| PeerProcessError::Program(error.to_string()))?;
             return Ok(protocol.peer(assignment)?);
         }
         let Some(protocol) = self.get(&assignment.protocol) else {
@@ -273,6 +276,9 @@ pub trait Runnable: Send + Sync {
     /// # Errors
     /// When the parameters or settings are invalid.
     fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError>;
+
+    /// Returns the masks for the secrets that its programs get.
+    fn masks(&self) -> Masks;
 
     /// Decodes a message and formats it for display.
     fn decode(&self, bytes: &[u8]) -> Option<String>;
@@ -510,6 +516,10 @@ impl<P: Simulate> Runnable for Entry<P> {
 
     fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError> {
         (self.rewinder)(Settings { community: self.name, parameters: parameters.clone(), ..settings })
+    }
+
+    fn masks(&self) -> Masks {
+        Masks::NONE
     }
 
     fn decode(&self, bytes: &[u8]) -> Option<String> {

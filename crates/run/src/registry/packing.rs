@@ -74,7 +74,7 @@ impl Workbench {
             return Err(problem.next("commit the files of any other failure with its code").in_file(file).into());
         };
         let folder = program.folder.clone();
-        let recording = supervised::load_recording(program).map_err(Problem::from)?;
+        let recording = supervised::load_recording(program, &self.registry.given_secrets).map_err(Problem::from)?;
         let report = failing_report(&resolved, &*recording.protocol)
             .map_err(|problem| problem.next("search again, and pack that failure").in_file(file))?;
         for (path, path_in_host) in recording.programs.record_sources() {

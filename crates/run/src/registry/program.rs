@@ -7,6 +7,7 @@ use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
 use rumormill_core::chart::Chart;
 use rumormill_core::plan::{FileSystemModel, FinalReads, Plan};
 use rumormill_core::property::{Property, Rule};
+use rumormill_core::secrets::Masks;
 use rumormill_core::trace::{EventId, Sink};
 use rumormill_core::{Instant, Launch, ParameterError, Parameters, Rng, Value, Wire};
 use rumormill_experiment::{Problem, Program, ProgramKind};
@@ -16,7 +17,7 @@ use rumormill_programs::{Invocation, SNAPSHOT_BYTES, python};
 use rumormill_search::Subject;
 use rumormill_sim::{Checks, Retrace, Settings, SettingsError, Simulation, catch_panic};
 
-use super::{BoxedSink, Checked, INHERITED, PropertyLine, Runnable, SimulateError, Simulated, checks};
+use super::{BoxedSink, Checked, INHERITED, PropertyLine, Registry, Runnable, SimulateError, Simulated, checks};
 use crate::rewind::{Rewind, Rewinder, rerunning};
 
 /// The parameter that passes the program to a peer process. No experiment can declare it.
@@ -80,13 +81,9 @@ fn default_snapshot_memory() -> u64 {
     (crate::available_memory_bytes().unwrap_or(u64::MAX) / 4).min(SNAPSHOT_BYTES as u64)
 }
 
-/// Loads an experiment's program as a protocol. `note` is told of slow steps, such as unpacking an image.
-pub(super) fn load(
-    program: Program,
-    snapshot_memory: Option<u64>,
-    note: Option<fn(&str)>,
-) -> Result<Arc<dyn Runnable>, LoadError> {
-    let snapshot_memory = snapshot_memory.unwrap_or_else(default_snapshot_memory) as usize;
+/// Loads an experiment's program as a protocol, with the registry's settings.
+pub(super) fn load(program: Program, registry: &Registry) -> Result<Arc<dyn Runnable>, LoadError> {
+    let snapshot_memory = registry.snapshot_memory.unwrap_or_else(default_snapshot_memory) as usize;
     let Program { command, folder, timeout, .. } = program.clone();
     if !folder.is_dir() {
         return Err(LoadError::NoFolder(folder));
@@ -96,21 +93,26 @@ pub(super) fn load(
         ProgramKind::LockStep => Some(Invocation { command, folder, environment: Vec::new() }),
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         ProgramKind::Servers | ProgramKind::Maelstrom => {
-            return super::supervised::load(program, snapshot_memory, note.unwrap_or(|_| {}));
+            return super::supervised::load(
+                program,
+                &registry.given_secrets,
+                snapshot_memory,
+                registry.note.unwrap_or(|_| {}),
+            );
         }
         ProgramKind::Reporter => None,
         _ => return Err(LoadError::UnsupportedPlatform),
     };
-    Program::mask_inherited_secrets();
     let Some(invocation) = invocation else {
         return Ok(Arc::new(External { program, pool: None }));
     };
     let timeout = timeout.unwrap_or(TIMEOUT);
+    let masks = Program::inherited_masks();
     let started = if program.kind == ProgramKind::Python {
         let expects_hosts = program.arguments.contains_key(Program::ISOLATE);
-        ChildPool::start_python(invocation, timeout, snapshot_memory, expects_hosts)
+        ChildPool::start_python(invocation, masks, timeout, snapshot_memory, expects_hosts)
     } else {
-        ChildPool::start(invocation, timeout)
+        ChildPool::start(invocation, masks, timeout)
     };
     let pool = started.map_err(LoadError::Start)?;
     Ok(Arc::new(External { program, pool: Some(pool) }))
@@ -247,6 +249,10 @@ impl Runnable for External {
             );
         }
         Ok(Box::new(Rewinder::<Remote>::new(self.config(parameters, false)?, settings)?))
+    }
+
+    fn masks(&self) -> Masks {
+        self.pool.as_ref().map_or(Masks::NONE, |pool| pool.masks().clone())
     }
 
     fn decode(&self, bytes: &[u8]) -> Option<String> {

@@ -9,6 +9,7 @@ use rumormill_core::chart::Chart;
 use rumormill_core::escape::shell_word;
 use rumormill_core::plan::{Fault, FileSystemModel, FinalReads, Plan, SharedStart};
 use rumormill_core::property::Property;
+use rumormill_core::secrets::Masks;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Duration, ParameterError, Parameters, Wire};
 use rumormill_experiment::{Program, ProgramKind, Secrets};
@@ -102,6 +103,7 @@ type OpenedImage = Result<Arc<Image>, String>;
 struct Loader<'a> {
     saved: &'a Saved,
     packed: Option<&'a Packed>,
+    given_secrets: &'a BTreeMap<String, String>,
     /// The secrets of the programs that were last read.
     secrets: Secrets,
     /// The images so far, by their reference and the folder in which that was looked up.
@@ -111,8 +113,22 @@ struct Loader<'a> {
 }
 
 impl<'a> Loader<'a> {
-    fn new(saved: &'a Saved, packed: Option<&'a Packed>, snapshot_memory: usize, note: fn(&str)) -> Self {
-        Self { saved, packed, secrets: Secrets::default(), images: BTreeMap::new(), snapshot_memory, note }
+    fn new(
+        saved: &'a Saved,
+        packed: Option<&'a Packed>,
+        given_secrets: &'a BTreeMap<String, String>,
+        snapshot_memory: usize,
+        note: fn(&str),
+    ) -> Self {
+        Self {
+            saved,
+            packed,
+            given_secrets,
+            secrets: Secrets::default(),
+            images: BTreeMap::new(),
+            snapshot_memory,
+            note,
+        }
     }
 
     /// Returns an image, and opens it on the first request.
@@ -151,13 +167,13 @@ impl<'a> Loader<'a> {
         let folder = &program.folder;
         let timeout = program.timeout.unwrap_or(TIMEOUT);
         let with_secrets = match self.packed {
-            Some(packed) => program.arguments_with_secrets(&packed.supplier, &packed.secrets),
-            None => program.arguments_with_secrets(folder, &BTreeMap::new()),
+            Some(packed) => program.arguments_with_secrets(&packed.supplier, &packed.secrets, self.given_secrets),
+            None => program.arguments_with_secrets(folder, &BTreeMap::new(), self.given_secrets),
         };
-        let (arguments, secrets) = with_secrets.map_err(LoadError::Deployment)?;
+        let (arguments, secrets, masks) = with_secrets.map_err(LoadError::Deployment)?;
         self.secrets = secrets;
         let deployed = if program.kind == ProgramKind::Servers {
-            Deployment::servers_on(installation.clone(), arguments, folder, timeout, &mut |reference, folder| {
+            Deployment::servers(installation.clone(), arguments, masks, folder, timeout, &mut |reference, folder| {
                 self.image(reference, folder)
             })
         } else {
@@ -175,12 +191,13 @@ impl<'a> Loader<'a> {
 /// Loads the programs of `servers(..)` or `maelstrom(..)`. For a saved failure, also notes what has changed since.
 pub(super) fn load(
     mut program: Program,
+    given_secrets: &BTreeMap<String, String>,
     snapshot_memory: usize,
     note: fn(&str),
 ) -> Result<Arc<dyn Runnable>, LoadError> {
     let saved = Saved::take_from(&mut program)?;
     let packed = Packed::around(&program.folder)?;
-    let mut loader = Loader::new(&saved, packed.as_ref(), snapshot_memory, note);
+    let mut loader = Loader::new(&saved, packed.as_ref(), given_secrets, snapshot_memory, note);
     let mut installation = match &packed {
         Some(packed) => packed.installation.clone(),
         None if saved.has_real_paths => Installation::with_real_paths(&program.folder, Environment::current()),
@@ -242,10 +259,13 @@ pub(super) struct Recording {
 }
 
 /// Loads the programs of a saved failure for packing, so that their runs record which files they use.
-pub(super) fn load_recording(mut program: Program) -> Result<Recording, LoadError> {
+pub(super) fn load_recording(
+    mut program: Program,
+    given_secrets: &BTreeMap<String, String>,
+) -> Result<Recording, LoadError> {
     let saved = Saved::take_from(&mut program)?;
     let installation = Installation::new(&program.folder, &Environment::current()).recording();
-    let mut loader = Loader::new(&saved, None, 0, |_| {});
+    let mut loader = Loader::new(&saved, None, given_secrets, 0, |_| {});
     let programs = loader.read(&program, &installation)?;
     let mut images = BTreeMap::new();
     for (name, hash) in programs.hashes() {
@@ -395,8 +415,13 @@ impl Runnable for Entry {
         rerunning::<Supervised>(move |parameters| programs.config(parameters).map(Config::reusing), settings)
     }
 
+    fn masks(&self) -> Masks {
+        self.programs.masks().clone()
+    }
+
     fn decode(&self, bytes: &[u8]) -> Option<String> {
-        Message::decode(bytes).ok().map(|message| format!("{message:?}"))
+        let message = Message::decode(bytes).ok()?.with_masks(self.programs.masks());
+        Some(format!("{message:?}"))
     }
 
     fn simulate(

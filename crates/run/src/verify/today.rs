@@ -93,8 +93,7 @@ impl Workbench {
 
     /// Returns a workbench with the Compose options and the mutant of the search that found a failure.
     fn configured_as(&self, found_by: &FoundBy, saved_program: Option<&Program>) -> Self {
-        let mut workbench = self.clone();
-        workbench.gallery = workbench.gallery.with_compose_options(found_by.compose.clone());
+        let workbench = self.clone().with_compose_options(found_by.compose.clone());
         if let Some(program) = saved_program
             && let Some(Value::String(mutant)) = program.arguments.get(MUTANT)
         {

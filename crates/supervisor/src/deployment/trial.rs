@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rumormill_core::plan::FileSystemModel;
-use rumormill_core::secrets::mask;
 use rumormill_core::{Duration, Instant};
 use rumormill_sim::{Checks, Settings, Simulation, StopRule};
 use serde::{Deserialize, Serialize};
@@ -219,7 +218,7 @@ impl Deployment {
             verdict.is_none() && trial.ready_after.is_some()
         });
         match verdict.transpose() {
-            Err(why) => Err(format!("the requests do not work even without faults: {}", mask(&why))),
+            Err(why) => Err(format!("the requests do not work even without faults: {}", self.masks.mask(&why))),
             Ok(mentions) => Ok(Trial { has_rehearsed: true, mentions: mentions.unwrap_or_default(), ..trial }),
         }
     }

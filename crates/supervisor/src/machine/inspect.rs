@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use rumormill_core::facts::Refusal;
+use rumormill_core::secrets::Masks;
 use rumormill_kernel::SECOND;
 use rumormill_kernel::driver::{Clocks, Input};
 use rumormill_kernel::fs::FileSystem;
@@ -30,7 +31,13 @@ impl Machine {
     }
 
     /// Runs a command, and returns its exit code. The machine goes on alone for that, so its run cannot continue.
-    pub fn run_alone(&mut self, command: Vec<String>, is_up: bool, output: Output) -> Result<i32, String> {
+    pub fn run_alone(
+        &mut self,
+        command: Vec<String>,
+        is_up: bool,
+        output: Output,
+        masks: &Masks,
+    ) -> Result<i32, String> {
         let start = self.state.kernel.clocks();
         let activate = |machine: &mut Self, time: u64, cause| {
             let clocks = Clocks { monotonic: time, realtime: start.realtime + time.saturating_sub(start.monotonic) };
@@ -48,7 +55,7 @@ impl Machine {
         loop {
             match (outcome.ended_jobs.pop(), outcome.effects.deadline) {
                 (Some((_, JobEnd::Exited(code))), _) => return Ok(code),
-                (Some((job, end)), _) => return Err(format!("has a command {job} that {end}")),
+                (Some((job, end)), _) => return Err(format!("has a command {} that {end}", job.shown(masks))),
                 (None, Some(time)) if time < start.monotonic + COMMAND_SECONDS_MAX * SECOND => {
                     outcome = activate(self, time, Cause::Input(Input::Time))?;
                 }

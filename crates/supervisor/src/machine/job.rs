@@ -8,6 +8,7 @@ use rumormill_core::escape::shell_word;
 use rumormill_core::facts::health::{FREEZE, FaultsEnded, THAW};
 use rumormill_core::facts::{ExitStatus, HostCommand, OnFailure};
 use rumormill_core::plan::templates::{FAULTS_STOPPED, KILL_COMMANDS, RECOVERY_IS_DUE};
+use rumormill_core::secrets::Masks;
 
 use crate::texts::excerpt;
 
@@ -60,12 +61,13 @@ impl fmt::Display for JobEnd {
     }
 }
 
-impl fmt::Display for Job {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Job {
+    /// Returns its command for a message. The words are masked first, since quotes or the cut could break up a secret.
+    pub fn shown(&self, masks: &Masks) -> String {
         let program = self.command.iter().take(1).filter_map(|path| path.rsplit('/').next());
         let words = program.chain(self.command.iter().skip(1).map(String::as_str));
-        let words = Vec::from_iter(words.map(|word| shell_word(&rumormill_core::secrets::mask(word))));
-        write!(f, "`{}`", excerpt(&words.join(" ")))
+        let words = Vec::from_iter(words.map(|word| shell_word(&masks.mask(word))));
+        format!("`{}`", excerpt(&words.join(" ")))
     }
 }
 

@@ -92,13 +92,14 @@ impl Supervised {
     ) {
         self.commands.ended += 1;
         cx.progress(COMMANDS_ENDED, self.commands.ended, self.commands.started);
-        cx.note(format_args!("{job} {end}"));
-        let what = format!("ran {job}, which {end}");
+        let command = job.shown(cx.config.masks());
+        cx.note(format_args!("{command} {end}"));
+        let what = format!("ran {command}, which {end}");
         if on_failure == OnFailure::Violation && cx.config.deployment.own_tests.needs_checks {
             self.publish_standing(cx, ANY_CHECK, Standing::Satisfied);
         }
         match (on_failure, end) {
-            (_, JobEnd::Exited(0)) => cx.publish(COMMAND_SUCCEEDED, request, format_args!("{job}")),
+            (_, JobEnd::Exited(0)) => cx.publish(COMMAND_SUCCEEDED, request, format_args!("{command}")),
             (_, JobEnd::Interrupted) => {}
             (_, JobEnd::NotStarted(_)) => self.refuse(cx.config, what),
             (OnFailure::Ignore, _) => {}

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use rumormill_core::assertions::{ANY_CHECK, ASSERTION, Standing};
 use rumormill_core::coverage::hash;
 use rumormill_core::facts::{Citations, Complaint, Symptom};
-use rumormill_core::secrets::mask;
 use rumormill_core::time::nanos;
 use rumormill_core::trace::{SETUP_COMPLETE, STOP_FAULTS};
 use rumormill_core::{Context, Duration, escape};
@@ -116,7 +115,7 @@ impl Supervised {
         if cx.config.deployment.own_tests.skipped.contains(&assertion.message) {
             return;
         }
-        let name = format!("{:?}", mask(&assertion.message));
+        let name = format!("{:?}", cx.config.masks().mask(&assertion.message));
         match (assertion.hit, assertion.can_fail()) {
             (true, _) if assertion.holds() => {
                 self.assertions.guidance.push(hash(&name));
@@ -130,7 +129,7 @@ impl Supervised {
                     self.publish_standing(cx, &name, Standing::Expected);
                 }
                 let how = if assertion.is_unreachable() { "it was reached" } else { "its condition is false" };
-                let details = mask(&assertion.details.to_string()).into_owned();
+                let details = cx.config.masks().mask(&assertion.details.to_string()).into_owned();
                 let details = match &details[..details.floor_char_boundary(DETAILS_BYTES_MAX)] {
                     "null" | "{}" => "",
                     details => details,

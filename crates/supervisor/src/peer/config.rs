@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 use rumormill_core::Duration;
 use rumormill_core::plan::Hazards;
+use rumormill_core::secrets::Masks;
 
 use super::endpoints::Endpoint;
 use super::inspect::Watch;
@@ -89,6 +90,10 @@ impl Config {
     pub fn reusing(self) -> Self {
         lock(&self.lives).may_reuse = true;
         self
+    }
+
+    pub(crate) fn masks(&self) -> &Masks {
+        self.deployment.masks()
     }
 
     pub(crate) fn are_all_ready(&self) -> bool {

@@ -3,7 +3,6 @@
 use rumormill_core::behaviour::Behaviour;
 use rumormill_core::facts::health::{HEALTH, Health};
 use rumormill_core::facts::{Complaint, ExitStatus, Refusal, Symptom, source_location};
-use rumormill_core::secrets::mask;
 use rumormill_core::{Context, Duration};
 
 use super::events::Timer;
@@ -16,7 +15,9 @@ use crate::machine::job::{Job, JobEnd, Purpose};
 impl Supervised {
     /// Ends the search, without blaming the program.
     pub(crate) fn refuse(&self, config: &Config, refusal: impl Into<Refusal>) -> ! {
-        Complaint::Refused(refusal.into()).reworded(|why| format!("{} {}", self.name(config), mask(why))).raise()
+        Complaint::Refused(refusal.into())
+            .reworded(|why| format!("{} {}", self.name(config), config.masks().mask(why)))
+            .raise()
     }
 
     /// Like [`Supervised::refuse`], but first lets this activation's output reach the trace.
@@ -51,7 +52,7 @@ impl Supervised {
         {
             (place.role, place.hosts) = config.deployment.role_of(&config.hosts, self.number);
         }
-        let text = format!("{} {}{last_lines}", self.name(config), mask(&why));
+        let text = format!("{} {}{last_lines}", self.name(config), config.masks().mask(&why));
         self.error.get_or_insert(Complaint::Failed(symptom, text));
         self.see_end(config);
     }
@@ -71,7 +72,7 @@ impl Supervised {
             self.tell_roles(|role, host| role.on_failure(host, cx, &breakdown.why));
             // An explanation omits a step that has no effect.
             if cx.situation().has(Behaviour::StatusNotes) {
-                cx.note(format_args!("{} {}", self.name(cx.config), mask(&breakdown.why)));
+                cx.note(format_args!("{} {}", self.name(cx.config), cx.config.masks().mask(&breakdown.why)));
             }
             if self.is_always_watched(cx) {
                 cx.publish(HEALTH, Health::Lost as u64, format_args!("{} has failed", self.name(cx.config)));

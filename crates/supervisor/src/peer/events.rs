@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use rumormill_core::Wire;
 use rumormill_core::facts::Payload;
+use rumormill_core::secrets::Masks;
 use rumormill_kernel::net::Packet;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -30,6 +31,15 @@ impl From<Packet> for Message {
 }
 
 impl Message {
+    /// See [`Packet::with_masks`].
+    #[must_use]
+    pub fn with_masks(self, masks: &Masks) -> Self {
+        match self.0 {
+            Body::Packet(packet) => Self(Body::Packet(packet.with_masks(masks)), self.1),
+            Body::Json(..) => self,
+        }
+    }
+
     /// Returns its packet, if it is one.
     pub fn into_packet(self) -> Option<Packet> {
         if let Body::Packet(packet) = self.0 { Some(packet) } else { None }

@@ -14,6 +14,7 @@ use nix::errno::Errno;
 use nix::sys::signal::Signal;
 use rumormill_core::Instant;
 use rumormill_core::plan::words::span;
+use rumormill_core::secrets::Masks;
 use rumormill_kernel::driver::Clocks;
 use rumormill_kernel::fs::{FileSystem, FileType, Listed};
 use rumormill_kernel::linux::{Exit, Kernel, Names, Pid, Tid};
@@ -32,6 +33,7 @@ const WRAPPERS: [&str; 8] = ["sh", "bash", "dash", "sleep", "su", "tail", "tee",
 /// Collects, while a host runs, what cannot be found out afterwards.
 pub(crate) struct Watch {
     question: Question,
+    masks: Masks,
     /// The core file of the process that has failed in the host's latest life.
     core: Mutex<Option<Result<Core, String>>>,
     /// The monotonic time of the latest system calls. A host that runs again repeats earlier ones.
@@ -42,12 +44,13 @@ impl Watch {
     pub fn begin(&self, kernel: &mut Kernel) {
         *lock(&self.core) = None;
         if let Question::Calls { .. } = self.question {
-            kernel.log_calls(Names {
+            let names = Names {
                 of_error: |errno| format!("{:?} ({})", Errno::from_raw(errno), Errno::from_raw(errno).desc()),
                 of_signal: |signal| {
                     Signal::try_from(signal).map_or(format!("SIG{signal}"), |signal| signal.to_string())
                 },
-            });
+            };
+            kernel.log_calls(names, self.masks.clone());
         }
     }
 
@@ -94,8 +97,13 @@ pub fn inquire(
     if let Question::Command(words, _) = &mut question {
         *words = config.deployment.command(&host, words)?;
     }
-    let watch =
-        Arc::new(Watch { question: question.clone(), core: Mutex::default(), printed_until: AtomicU64::new(0) });
+    let masks = config.masks().clone();
+    let watch = Arc::new(Watch {
+        question: question.clone(),
+        masks: masks.clone(),
+        core: Mutex::default(),
+        printed_until: AtomicU64::new(0),
+    });
     config.watch = Some((host.number, Arc::clone(&watch)));
     let mut run =
         Simulation::<Supervised>::checked_only(config, settings, checks).map_err(|error| error.to_string())?;
@@ -126,8 +134,8 @@ pub fn inquire(
             core = Some(failed.unwrap_or_else(of_living).map_err(about_host)?);
         }
         Question::Command(words, output) => {
-            exit_code =
-                Some(peer.visit(move |machine| machine.run_alone(words, is_up, output)).flatten().map_err(about_host)?);
+            let ended = peer.visit(move |machine| machine.run_alone(words, is_up, output, &masks));
+            exit_code = Some(ended.flatten().map_err(about_host)?);
         }
     }
     Ok(Answer { host: host.name, time, report, state: if is_up { state } else { state.down() }, core, exit_code })

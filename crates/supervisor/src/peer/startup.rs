@@ -190,7 +190,7 @@ impl Supervised {
             }
             (Phase::Waiting, _) if self.needs_setup(cx) => {
                 let job = Job { purpose: Purpose::Setup, command: host.setup.clone()? };
-                self.report_obstacle(cx, format_args!("has not finished its set-up, {job}"));
+                self.report_obstacle(cx, format_args!("has not finished its set-up, {}", job.shown(cx.config.masks())));
                 self.startup.phase = Phase::SettingUp;
                 return Some(Cause::Job(job));
             }
@@ -260,7 +260,7 @@ impl Supervised {
             Some(Ready::Line(text)) => self.report_obstacle(cx, format_args!("has printed no line with {text:?}")),
             Some(Ready::Command(probe)) => {
                 let job = Job { purpose: Purpose::Probe, command: probe.clone() };
-                self.report_obstacle(cx, format_args!("has had no success with {job}"));
+                self.report_obstacle(cx, format_args!("has had no success with {}", job.shown(cx.config.masks())));
                 self.look_later(cx);
             }
             None if self.spec(cx.config).is_client => {
@@ -347,14 +347,16 @@ impl Supervised {
         match end {
             JobEnd::Exited(0) => self.startup.phase = Phase::SetUp,
             JobEnd::Interrupted => {}
-            _ => self.refuse_soon(cx, &format!("could not be set up: {job} {end}")),
+            _ => self.refuse_soon(cx, &format!("could not be set up: {} {end}", job.shown(cx.config.masks()))),
         }
     }
 
     pub(super) fn end_hook(&mut self, cx: &mut Context<'_, Self>, job: &Job, end: &JobEnd) {
         match end {
             JobEnd::Exited(0) | JobEnd::Interrupted => self.startup.ended_hooks += 1,
-            _ => self.refuse_soon(cx, &format!("never got ready: its post_start {job} {end}")),
+            _ => {
+                self.refuse_soon(cx, &format!("never got ready: its post_start {} {end}", job.shown(cx.config.masks())))
+            }
         }
     }
 
@@ -362,7 +364,9 @@ impl Supervised {
         self.startup.probe_deadline = None;
         match end {
             JobEnd::Exited(0) => self.startup.has_shown = true,
-            JobEnd::NotStarted(_) => self.refuse(cx.config, format!("cannot get ready: {job} {end}")),
+            JobEnd::NotStarted(_) => {
+                self.refuse(cx.config, format!("cannot get ready: {} {end}", job.shown(cx.config.masks())))
+            }
             _ => self.look_later(cx),
         }
     }

@@ -5,7 +5,6 @@ use rumormill_core::behaviour::Behaviour;
 use rumormill_core::coverage::hash;
 use rumormill_core::escape::without_colours;
 use rumormill_core::plan::{SiteSet, Strike};
-use rumormill_core::secrets::mask;
 use rumormill_kernel::driver::{Clocks, Input};
 use rumormill_kernel::linux::REPORT_STREAM;
 
@@ -87,7 +86,8 @@ impl Supervised {
                 record.is_awaited |= is_lossless;
             }
             effects.deadline = effects.deadline.and_then(|time| time.checked_next_multiple_of(TIMER_SLACK));
-            self.driver.apply(cx, effects, |packet| Message(Body::Packet(packet), calls), Timer::Kernel);
+            let message = |packet| Message(Body::Packet(packet), calls).with_masks(config.masks());
+            self.driver.apply(cx, effects, message, Timer::Kernel);
             self.read_lines(cx, lines);
             self.last_exit = accepted.last().cloned().or(self.last_exit.take());
             accepted.into_iter().take(NOTES_MAX).for_each(|exit| cx.note(format_args!("{} {exit}", self.name(config))));
@@ -142,7 +142,7 @@ impl Supervised {
         for (stream, line) in lines {
             if self.read_line(cx, stream, &line) {
                 let plain = without_colours(&line).replace(PROJECT, ".");
-                let line = mask(&plain);
+                let line = cx.config.masks().mask(&plain);
                 log.add(cx, &line);
                 self.tail.push(&line);
             }
@@ -156,7 +156,7 @@ impl Supervised {
             STOP_STREAM => self.ask_for_quiet(cx, line),
             _ if line.is_empty() || line.starts_with(GREETING) => {}
             REPORT_STREAM => return self.read_report(cx, line),
-            REMARKS => cx.note(&*mask(line)),
+            REMARKS => cx.note(&*cx.config.masks().mask(line)),
             _ => return self.ask_roles(|role, host| role.takes_line(host, cx, stream, line).then_some(())).is_none(),
         }
         false

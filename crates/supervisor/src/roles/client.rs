@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use rumormill_core::Context;
 use rumormill_core::behaviour::Behaviour;
-use rumormill_core::secrets::mask;
 use rumormill_core::trace::CLIENT;
 use rumormill_core::view::INVOKED;
 use serde_json::{Value, json};
@@ -87,7 +86,7 @@ impl Client {
                 Some(Pending { id, .. }) => {
                     // Only a result is checked. The value of another reply is the text of an error.
                     let value = match &report["value"] {
-                        Value::String(error) if outcome != "ok" => mask(error).into(),
+                        Value::String(error) if outcome != "ok" => cx.config.masks().mask(error).into(),
                         value => value.clone(),
                     };
                     cx.complete(id, &json!({ "type": outcome, "value": value }).to_string());

@@ -6,7 +6,6 @@
 use rumormill_core::assertions::{ANY_CHECK, Standing};
 use rumormill_core::escape::without_colours;
 use rumormill_core::facts::health::{HEALTH, Health, TESTS};
-use rumormill_core::secrets::mask;
 use rumormill_core::trace::READY;
 use rumormill_core::{Duration, Instant};
 use rumormill_kernel::linux::JOB_STREAMS;
@@ -195,9 +194,9 @@ impl Role for Tester {
         self.is_recovering
     }
 
-    fn takes_line(&mut self, _: &mut Supervised, _: &mut Cx<'_>, stream: u8, line: &str) -> bool {
+    fn takes_line(&mut self, _: &mut Supervised, cx: &mut Cx<'_>, stream: u8, line: &str) -> bool {
         if self.running_since.is_some() && JOB_STREAMS.contains(&stream) {
-            self.output.push(&mask(&without_colours(line)));
+            self.output.push(&cx.config.masks().mask(&without_colours(line)));
         }
         false
     }
@@ -219,7 +218,8 @@ impl Role for Tester {
         // Later attempts of other tests may only trip over the first.
         if !has_passed && (self.failures == 1 || self.suite.repeats == Repeats::Freely) {
             let how = if let JobEnd::Interrupted = end { "did not end".into() } else { end.to_string() };
-            self.complaint = format!("{} {how}{}", job_of(host, cx), self.output.describe());
+            let command = job_of(host, cx).shown(cx.config.masks());
+            self.complaint = format!("{command} {how}{}", self.output.describe());
         }
         let (health, result) = if has_passed { (Health::Well, "pass") } else { (Health::Ill, "fail") };
         cx.publish(note_of(host, cx), health as u64, format_args!("the tests in {} {result}", host.name(cx.config)));

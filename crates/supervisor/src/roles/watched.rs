@@ -8,7 +8,6 @@ mod check;
 use rumormill_core::assertions::{ANY_CHECK, Standing};
 use rumormill_core::escape::without_colours;
 use rumormill_core::facts::health::{HEALTH, Health};
-use rumormill_core::secrets::mask;
 use rumormill_core::{Duration, Instant};
 use rumormill_kernel::linux::JOB_STREAMS;
 
@@ -245,14 +244,14 @@ impl Role for Watched {
     fn takes_line(&mut self, host: &mut Supervised, cx: &mut Cx<'_>, stream: u8, line: &str) -> bool {
         let is_its = |check: &&mut Check| check.is_running && JOB_STREAMS.contains(&stream);
         let Some(check) = self.check.as_mut().filter(is_its) else { return false };
-        check.line = mask(&without_colours(line)).into();
+        check.line = cx.config.masks().mask(&without_colours(line)).into();
         !host.runs_commands(cx.config)
     }
 
     fn on_job_end(&mut self, host: &mut Supervised, cx: &mut Cx<'_>, purpose: Purpose, end: &JobEnd) {
         match self.check.as_mut().filter(|check| purpose == Purpose::HealthCheck && check.is_running) {
             Some(check) if host.fate.has_ended => check.is_running = false,
-            Some(check) => check.end(cx.monotonic(), end),
+            Some(check) => check.end(cx.monotonic(), end, cx.config.masks()),
             None => {}
         }
     }

@@ -10,7 +10,7 @@ use libc::{
     SYS_getrandom, SYS_mkdir, SYS_mkdirat, SYS_open, SYS_openat, SYS_pread64, SYS_preadv, SYS_preadv2, SYS_pwrite64,
     SYS_read, SYS_readlink, SYS_readlinkat, SYS_readv, SYS_recvfrom, SYS_recvmsg, SYS_sendto, SYS_umask, SYS_write,
 };
-use rumormill_core::secrets::mask_bytes;
+use rumormill_core::secrets::Masks;
 
 use crate::linux::Call;
 use crate::linux::abi::{AddressV4, AddressV6, Buffer, MessageHeader, Shape, Timespec};
@@ -35,9 +35,9 @@ fn filled_by(call: Call) -> Option<usize> {
     }
 }
 
-pub fn at_entry(cx: &Context<'_>, call: Call) -> String {
+pub fn at_entry(cx: &Context<'_>, call: Call, masks: &Masks) -> String {
     let Some(shapes) = call.shapes() else { return "...".into() };
-    let arguments = Arguments { cx, call, bytes: usize::MAX };
+    let arguments = Arguments { cx, call, masks, bytes: usize::MAX };
     let known = shapes.iter().enumerate().take(filled_by(call).unwrap_or(usize::MAX));
     let mut texts: Vec<String> = known.filter_map(|(index, shape)| arguments.show(index, *shape)).collect();
     texts.extend(filled_by(call).map(|_| String::new()));
@@ -45,9 +45,9 @@ pub fn at_entry(cx: &Context<'_>, call: Call) -> String {
 }
 
 /// `result` is `None` if the call has failed.
-pub fn at_exit(cx: &Context<'_>, call: Call, result: Option<u64>) -> String {
+pub fn at_exit(cx: &Context<'_>, call: Call, result: Option<u64>, masks: &Masks) -> String {
     let Some((shapes, filled)) = call.shapes().zip(filled_by(call)) else { return String::new() };
-    let arguments = Arguments { cx, call, bytes: result.unwrap_or(0) as usize };
+    let arguments = Arguments { cx, call, masks, bytes: result.unwrap_or(0) as usize };
     let show = |(index, shape): (usize, &Shape)| match result {
         None if index == filled => Some(address(call.1[index])),
         _ => arguments.show(index, *shape),
@@ -84,6 +84,7 @@ fn array(mut elements: Vec<String>) -> String {
 struct Arguments<'a, 'b> {
     cx: &'a Context<'b>,
     call: Call,
+    masks: &'a Masks,
     /// How many bytes of the call's buffers are valid.
     bytes: usize,
 }
@@ -151,13 +152,13 @@ impl Arguments<'_, '_> {
     fn data(&self, address: Address, length: usize) -> Result<String> {
         // A secret is masked before the cut, which would leave its beginning.
         let bytes = self.cx.read_array(address, length.min(MASKED_BYTES_MAX))?;
-        let bytes = mask_bytes(&bytes);
+        let bytes = self.masks.mask_bytes(&bytes);
         let shown = &bytes[..bytes.len().min(BYTES_MAX)];
         Ok(format!("\"{}\"{}", escaped(shown), if bytes.len() > BYTES_MAX { "..." } else { "" }))
     }
 
     fn text(&self, text: Text) -> Result<String> {
-        Ok(format!("\"{}\"", escaped(&mask_bytes(&self.cx.read_path(text)?))))
+        Ok(format!("\"{}\"", escaped(&self.masks.mask_bytes(&self.cx.read_path(text)?))))
     }
 
     fn texts(&self, texts: Pointer<Text>) -> Result<String> {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rumormill_core::secrets::overwrite;
+use rumormill_core::secrets::Masks;
 
 use super::{Body, Packet};
 
@@ -12,7 +12,7 @@ type Direction = ([u32; 2], [u16; 2], [u32; 2]);
 impl Packet {
     /// Overwrites the secrets in packets, each with the numbers of its sender and its receiver. A secret can span
     /// segments, and a retransmission can cut it elsewhere, so each TCP stream is searched as a whole.
-    pub fn overwrite_secrets(packets: &mut [([u32; 2], Self)]) {
+    pub fn overwrite_secrets(packets: &mut [([u32; 2], Self)], masks: &Masks) {
         let mut streams = BTreeMap::<Direction, Vec<u8>>::new();
         for (hosts, packet) in packets.iter() {
             let Body::Segment(segment) = &packet.body else { continue };
@@ -23,7 +23,7 @@ impl Packet {
             stream[start..end].copy_from_slice(&segment.data);
         }
         for stream in streams.values_mut() {
-            overwrite(stream);
+            masks.overwrite(stream);
         }
         for (hosts, packet) in packets {
             let ports = [packet.source_port, packet.destination_port];
@@ -34,7 +34,7 @@ impl Packet {
                 }
                 Body::Datagram { data, .. } | Body::MarkedDatagram { data, .. } | Body::Icmp { data, .. } => {
                     let mut bytes = data.to_vec();
-                    overwrite(&mut bytes);
+                    masks.overwrite(&mut bytes);
                     *data = bytes.into();
                 }
                 Body::PortUnreachable => {}

@@ -1,5 +1,6 @@
 //! Runs a health check again and again, by the rules of Docker's `HEALTHCHECK`.
 
+use rumormill_core::secrets::Masks;
 use rumormill_core::{Duration, Instant};
 
 use crate::deployment::probing::Probing;
@@ -54,7 +55,7 @@ impl Check {
         Some(if was_running { Next::Kill(Purpose::HealthCheck) } else { Next::Start(self.job.clone()) })
     }
 
-    pub fn end(&mut self, now: Instant, end: &JobEnd) {
+    pub fn end(&mut self, now: Instant, end: &JobEnd, masks: &Masks) {
         self.is_running = false;
         let line = std::mem::take(&mut self.line);
         if let JobEnd::Exited(0) = end {
@@ -64,7 +65,7 @@ impl Check {
             self.failures.get_or_insert((now, 0)).1 += 1;
             let how = if let JobEnd::Interrupted = end { "timed out".into() } else { end.to_string() };
             let output = if line.is_empty() { line } else { format!(", and printed {:?}", excerpt(&line)) };
-            self.complaint = format!("The check {} {how}{output}", self.job);
+            self.complaint = format!("The check {} {how}{output}", self.job.shown(masks));
         }
         let starting = self.probing.pause_while_starting(now - self.started_at);
         self.due = now + if self.passed_at.is_some() { self.probing.interval } else { starting };
