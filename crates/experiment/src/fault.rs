@@ -38,7 +38,7 @@ mod tests {
     }
 
     #[test]
-    fn fault_parser_requires_exactly_one_fault() {
+    fn faults_are_parsed_and_other_values_are_refused() {
         assert_eq!(read_faults("crash([3, 4])", ""), Ok(vec![Fault::Crash { peers: Peers::Numbers(vec![3, 4]) }]));
         assert_eq!(read_faults("heal()", ""), Ok(vec![Fault::Heal]));
         let error_of = |text: &str| read_faults(text, "").unwrap_err().to_string();

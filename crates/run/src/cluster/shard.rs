@@ -275,18 +275,19 @@ impl Workbench {
         }
         let began = Instant::now();
         let run_request = self.order_of(job, copy, false)?;
+        let workbench = self.for_job(job);
         let code = match copy {
             // All copies come from one bundle, so their code cannot differ.
             Some(_) => Code::default(),
-            None => Code::of(&self.for_job(job).gallery.find(&run_request.experiment)?).map_err(problem)?,
+            None => Code::of(&workbench.gallery.find(&run_request.experiment)?).map_err(problem)?,
         };
         let payload = if let Some(sweep) = job.sweep(run_request.clone()) {
             let stride = (number as usize - 1, job.shards as usize);
-            let runs = self.sweep_strided(&sweep, stride, threads, &|_| progress(), cancel)?;
+            let runs = workbench.sweep_strided(&sweep, stride, threads, &|_| progress(), cancel)?;
             Payload::Sweep(runs.into_iter().map(StoredRun::from).collect())
         } else {
             let request = SearchRequest { threads, ..job.search_request(run_request) };
-            let prepared = self.prepare_search(&request)?;
+            let prepared = workbench.prepare_search(&request)?;
             let search = prepared.search()?.time_budget(request.time_left(began)).watch(|_| progress(), cancel);
             let part = match job.seeds_of(number) {
                 Some(seeds) => search.run_part(seeds),
