@@ -401,7 +401,7 @@ impl<P: Simulate> Entry<P> {
             unrecorded: Simulation::new,
             recorded: Simulation::recorded,
             state_bytes: boxed_bytes(size_of::<P>()),
-            rewinder: |settings| rerunning::<P>(P::config, settings),
+            rewinder: |settings| rerunning::<P>(P::config, settings, Masks::NONE),
             with_snapshots: |subject| subject,
         }
     }

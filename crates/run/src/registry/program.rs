@@ -246,6 +246,7 @@ impl Runnable for External {
             return rerunning::<Remote>(
                 move |parameters| pool.config(parameters, false).map(Config::reusing),
                 settings,
+                self.masks(),
             );
         }
         Ok(Box::new(Rewinder::<Remote>::new(self.config(parameters, false)?, settings)?))

@@ -412,7 +412,11 @@ impl Runnable for Entry {
     fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError> {
         let programs = Arc::clone(&self.programs);
         let settings = self.settings(parameters, settings);
-        rerunning::<Supervised>(move |parameters| programs.config(parameters).map(Config::reusing), settings)
+        rerunning::<Supervised>(
+            move |parameters| programs.config(parameters).map(Config::reusing),
+            settings,
+            self.masks(),
+        )
     }
 
     fn masks(&self) -> Masks {

@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::marker::PhantomData;
 
+use rumormill_core::secrets::Masks;
 use rumormill_core::trace::{Event, EventId};
 use rumormill_core::{Instant, Outcome};
 use rumormill_programs::HostState;
@@ -45,6 +46,8 @@ pub(super) struct Cache {
     pub restart: Option<Box<dyn Fn() -> Option<Run> + Send>>,
     /// Set only if states cannot be cloned, as those of hosts cannot.
     pub capture: Option<Box<Capture>>,
+    /// The secrets to overwrite in the bytes of a message.
+    pub masks: Masks,
     /// The size of a peer's state, excluding heap allocations.
     state_bytes: usize,
     /// Returns the encoded length of a state.
@@ -130,6 +133,7 @@ impl Cache {
         Self {
             restart: None,
             capture: None,
+            masks: Masks::NONE,
             state_bytes: 0,
             encoded_bytes: |_| None,
             tree,
@@ -282,7 +286,9 @@ impl Rewind for Cache {
     fn message(&mut self, event: EventId, latest: Instant) -> Result<(Event, Body), RewindError> {
         let (_, found) = self.seek(0, At::Event(event), latest)?;
         let Found { event: reported, message, .. } = found.ok_or(RewindError::Event { event })?;
-        Ok((reported, message.ok_or(RewindError::NoMessage { event })?))
+        let mut body = message.ok_or(RewindError::NoMessage { event })?;
+        self.masks.overwrite(&mut body.bytes);
+        Ok((reported, body))
     }
 
     fn fault_time(&mut self, at: At, latest: Instant) -> Result<Instant, RewindError> {

@@ -4,6 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 
 use rumormill_core::dynamic::Dynamic;
+use rumormill_core::secrets::Masks;
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat};
 use rumormill_sim::{Retrace, Settings, Simulate};
 
@@ -15,6 +16,7 @@ use crate::SimulateError;
 pub(crate) fn rerunning<P: Simulate>(
     configure: impl Fn(&Parameters) -> Result<P::Config, ParameterError> + Send + Sync + 'static,
     settings: Settings,
+    masks: Masks,
 ) -> Result<Box<dyn Rewind>, SimulateError> {
     let settings = Settings { threads: 1, ..settings };
     let prepare = Arc::new(move || configure(&settings.parameters).map(|config| (config, settings.clone())));
@@ -24,6 +26,7 @@ pub(crate) fn rerunning<P: Simulate>(
         Ok(Retrace::copying_with::<P>(config, settings, |state| Dynamic::new(Viewed(view::<P>(state.as_any()))))?)
     };
     let mut cache = Cache::new(start()?, tree_of::<P>);
+    cache.masks = masks;
     cache.restart = Some(Box::new(move || start().ok()));
     cache.capture = Some(Box::new(move |until, sink| {
         let (config, settings) = prepare_capture().ok()?;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rumormill_core::plan::{Conditions, DiskFate, Fault, Latency, Network, Peers, Plan, Timed};
+use rumormill_core::secrets::{Masked, Masks, Scope};
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Launch, Parameters, Rng, Topology, Value};
 use rumormill_flood_protocol::Flood;
@@ -107,6 +108,21 @@ fn message_bodies_are_reconstructed_by_replay() {
     let note = events.iter().find(|event| event.kind == Kind::Progress).unwrap();
     let error = rewinder.message(note.id, Instant::MAX).unwrap_err();
     assert_eq!(error, RewindError::NoMessage { event: note.id });
+}
+
+#[test]
+fn a_secret_is_overwritten_in_the_bytes_of_a_message() {
+    let run = flood(8, 1, 5);
+    let sent = recorded(&run).1.into_iter().find(|event| event.kind == Kind::Sent).unwrap();
+    let bytes_with = |masks| {
+        let mut rewind = rerunning::<Flood>(Flood::config, run.1.clone(), masks).unwrap();
+        rewind.message(sent.id, Instant::MAX).unwrap().1.bytes
+    };
+    let plain = bytes_with(Masks::NONE);
+    let secret = *plain.iter().find(|byte| byte.is_ascii() && **byte != b'*').unwrap();
+    let masks = Masks::new(vec![Masked { text: char::from(secret).into(), scope: Scope::Anywhere }]);
+    let expected: Vec<u8> = plain.iter().map(|&byte| if byte == secret { b'*' } else { byte }).collect();
+    assert_eq!(bytes_with(masks), expected);
 }
 
 #[test]
