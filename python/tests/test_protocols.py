@@ -335,9 +335,9 @@ class Global(Protocol):
 
 
 def test_a_failure_counts_although_the_time_budget_ends_during_its_run():
-    source = TICKER + "        if cx.me == 1:\n            __import__('time').sleep(0.4)\n            1 / 0\n"
+    source = TICKER + "        if cx.me == 1:\n            __import__('time').sleep(3)\n            1 / 0\n"
     with pytest.raises(AssertionError, match="ZeroDivisionError"):
-        explore(write(source), time_budget="300ms")
+        explore(write(source), time_budget="3s")  # The budget includes the start of Python.
 
 
 def test_a_lock_step_child_can_ask_how_far_its_clock_has_jumped():
