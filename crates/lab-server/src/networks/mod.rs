@@ -64,7 +64,8 @@ pub struct JoinRequest {
     pub place: Secret,
     /// The snoop mode, which selects the debug event streams to listen to.
     #[serde(default)]
-    pub mode: SnoopMode,
+    #[doc(alias = "mode")]
+    pub hears: SnoopMode,
     /// The network's key.
     pub key: Secret,
 }

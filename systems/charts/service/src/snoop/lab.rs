@@ -33,7 +33,7 @@ impl Networks for Statecharts {
         let keys = wanted.key.reveal().parse::<Keys>().map_err(|error| Problem::field("key", error.to_string()));
         match (place, keys) {
             (Ok(place), Ok(keys)) => {
-                let (networks, recorded_max) = (networks(wanted.mode), RECORDED_MAX);
+                let (networks, recorded_max) = (networks(wanted.hears), RECORDED_MAX);
                 Ok(Box::new(Charts { place, networks, keys, recorded_max }))
             }
             (place, keys) => Err(Problems(place.err().into_iter().chain(keys.err()).collect())),
