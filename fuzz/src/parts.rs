@@ -2,7 +2,7 @@
 
 use rumormill_core::Rng;
 use rumormill_store_protocol::apps::Bundle;
-use rumormill_store_protocol::{Application, CallId, Changed, Exercise, HlcTimestamp, Op, SessionId};
+use rumormill_store_protocol::{Application, CallId, Changed, HlcTimestamp, Op, SessionId, Workload};
 
 /// A dedicated session for generated updates, so that their timestamps cannot collide with restored updates.
 const SESSION: SessionId = SessionId(0x70_6172_7473 << 80);
@@ -30,7 +30,7 @@ pub fn parts(bytes: &[u8]) {
     }
     let seen = state.digest();
     for watermark in [1 << 20, 1 << 27, u64::MAX] {
-        state.settle(watermark, &mut changed);
+        state.compact(watermark, &mut changed);
         assert_eq!(state.digest(), seen, "compaction must not change the visible state");
         assert_eq!(rebuilt(&state).digest(), seen);
     }
@@ -76,7 +76,7 @@ fn sample(seed: u64) -> Vec<u8> {
             }
         }
     }
-    state.settle(seed << 25, &mut changed);
+    state.compact(seed << 25, &mut changed);
     let (mut bytes, mut after) = (Vec::new(), None);
     while let Some(key) = state.next_part(after.as_deref()) {
         let value = state.part(&key).unwrap_or_default();

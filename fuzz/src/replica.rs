@@ -6,7 +6,7 @@ use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Instant, PeerId, Rng, Seat, Wire};
 use rumormill_store_protocol::apps::KeyValue;
 use rumormill_store_protocol::{
-    Ack, Call, CallId, Calls, Config, Exercise, Message, Op, Order, Request, SessionId, Store, Timestamp,
+    Ack, Call, CallId, Calls, Config, Message, Op, Order, Request, SessionId, Store, Timestamp, Workload,
 };
 
 type Replica = TestPeer<Store<KeyValue>>;
@@ -144,13 +144,13 @@ fn booted_at(number: u32, ack: Ack, now: Instant) -> Replica {
         replicas: 3,
         front_ends: 0,
         spares: 0,
-        founding: Instant::from_nanos(1),
+        bootstrap_until: Instant::from_nanos(1),
         gossip_every: Duration::from_millis(100),
         gossip_after: 100,
         checkpoint_after: 1,
         delta: Duration::from_secs(60),
         ack,
-        council: rumormill_raft_protocol::Config::default(),
+        consensus: rumormill_raft_protocol::Config::default(),
         lease: None,
         retry_after: Duration::from_millis(400),
         overload: 0.0,

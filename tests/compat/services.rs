@@ -72,7 +72,7 @@ fn old_store_directory_and_session_token_still_work() {
     // The token covers every write, so this read blocks until a replica has executed them all.
     let mut stream = TcpStream::connect(&store.http).unwrap();
     let token = fixture::text("session-token.txt");
-    write!(stream, "GET /v1/keys/late?patience_ms=60000 HTTP/1.0\r\nRumormill-Session: {token}\r\n\r\n").unwrap();
+    write!(stream, "GET /v1/keys/late?timeout_ms=60000 HTTP/1.0\r\nRumormill-Session: {token}\r\n\r\n").unwrap();
     let mut response = String::new();
     stream.read_to_string(&mut response).unwrap();
     assert!(response.starts_with("HTTP/1.0 200") && response.contains("in the journal"), "{response}");
@@ -151,7 +151,7 @@ fn old_ring_folders_and_invitation_still_work() {
         run(directory.path(), format!("ring {command} --server {}", node.http).split(' '))
     };
 
-    let founder = start("--dir first --found");
+    let founder = start("--dir first --bootstrap");
     let contact = founder.ready["contact"].as_str().unwrap();
     assert!(contact.starts_with(FOUNDER), "{contact}");
     assert_eq!(ask(&founder, "get greeting").expect(0).out, "hello");
@@ -179,8 +179,8 @@ fn old_ring_folders_and_invitation_still_work() {
 fn old_invitation_still_decodes_and_verifies() {
     let Invitation { right, contacts } = fixture::text("invitation.txt").parse().unwrap();
     assert_eq!(contacts.iter().map(ToString::to_string).collect::<Vec<_>>(), [format!("{FOUNDER}@127.0.0.1:39835")]);
-    assert_eq!(right.pass().network().to_string(), FOUNDER);
-    let granted = right.pass().check(&right.key(), 0, |_, _| false).unwrap();
+    assert_eq!(right.chain().network().to_string(), FOUNDER);
+    let granted = right.chain().check(&right.key(), 0, |_, _| false).unwrap();
     assert_eq!((granted.right, granted.until), (Right::Write, 4_953_992_302));
 }
 

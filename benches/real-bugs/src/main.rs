@@ -11,10 +11,11 @@ use std::process::ExitCode;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use catalogue::{BUGS, Bug, LATEST, Version};
+use rumormill_search::{Finding, Progress, Search};
 use rumormill_sim::Settings;
-use rumormill_sim::search::{Finding, Progress, Search};
 use rustix::time::{ClockId, clock_gettime};
+
+use catalogue::{BUGS, Bug, LATEST, Version};
 
 const USAGE: &str = "\
 usage: cargo run --release -- [NUMBER..] [--seconds=S] [--fixed=S] [--seed=N] [--explain]

@@ -7,15 +7,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 
+use anyhow::Context as _;
 use rumormill_experiment::{Problem, Problems};
 use rumormill_lab_server::networks::{JoinRequest, Network, Networks};
 use rumormill_lab_server::server::{
     LabOptions, LabStartError, NamedService, ServiceAddress, ServiceKind, ServiceOptions, Serving, serve,
 };
-use rumormill_run::{Mode, Order, Workbench};
-use tokio::sync::Notify;
+use rumormill_run::{Mode, RunRequest, Workbench};
 
-use super::interrupt::Interrupt;
 use super::run::pace_for_watching;
 use super::{CommandResult, Context, Exit, Failure, Folders, Run, output};
 
@@ -61,14 +60,18 @@ impl Run for LabArgs {
         let named: Vec<NamedService> = stores.chain(trackers).collect();
         let first = named.first().copied();
         let services = ServiceOptions { named, ..ServiceOptions::default() };
-        let (mut workbench, mut order) = (with_compose_file(context.workbench()?), None);
+        let mut workbench = with_compose_file(context.workbench()?);
+        let mut run_request = None;
         if let Some(file) = &self.file {
             workbench = workbench.open(file)?;
             let experiment = workbench.gallery.find(file)?;
             let seed = experiment.seed().unwrap_or(1);
             let mode = if experiment.modes.contains(&Mode::Sim) { Mode::Sim } else { Mode::Processes };
             let record = Some(context.folders.runs.clone());
-            pace_for_watching(order.insert(Order { seed, mode, record, ..Order::new(file) }), &experiment);
+            pace_for_watching(
+                run_request.insert(RunRequest { seed, mode, record, ..RunRequest::new(file) }),
+                &experiment,
+            );
         }
         let options = LabOptions {
             listen: self.listen,
@@ -79,15 +82,14 @@ impl Run for LabArgs {
             networks: networks(),
         };
         until_stopped(options, async |serving| {
-            let address = match order {
-                Some(order) => start(serving, order).await?,
+            let address = match run_request {
+                Some(run_request) => start(serving, run_request).await?,
                 None => serving.address(),
             };
             if let Some(path) = &self.token_file {
-                let failed = |error| {
-                    Failure::input(anyhow::Error::new(error).context(format!("cannot write {}", path.display())))
-                };
-                write_token(path, serving.token()).map_err(failed)?;
+                write_token(path, serving.token())
+                    .with_context(|| format!("cannot write {}", path.display()))
+                    .map_err(Failure::Input)?;
             }
             output::line(&format!("the lab is at {}", output::strong(&address)));
             if let Some(reporter) = serving.reporter() {
@@ -140,7 +142,10 @@ pub struct NetworkSource(pub fn() -> Arc<dyn Networks>);
 inventory::collect!(NetworkSource);
 
 fn networks() -> Arc<dyn Networks> {
-    inventory::iter::<NetworkSource>().next().map_or_else(|| Arc::new(NoNetworks) as _, |source| (source.0)())
+    match inventory::iter::<NetworkSource>().next() {
+        Some(NetworkSource(create)) => create(),
+        None => Arc::new(NoNetworks),
+    }
 }
 
 /// The fallback when no [`NetworkSource`] is registered.
@@ -154,10 +159,10 @@ impl Networks for NoNetworks {
 }
 
 /// Serves a lab on a free port, starts the run there, and opens it in the browser.
-pub(crate) fn watch(order: Order, workbench: Workbench, folders: &Folders) -> CommandResult {
-    let runs_dir = order.record.clone().unwrap_or_else(|| folders.runs.clone());
+pub(crate) fn watch(run_request: RunRequest, workbench: Workbench, folders: &Folders) -> CommandResult {
+    let runs_dir = run_request.record.clone().unwrap_or_else(|| folders.runs.clone());
     until_stopped(for_one_run(runs_dir, workbench), async |serving| {
-        let address = start(serving, order).await?;
+        let address = start(serving, run_request).await?;
         output::line(&format!("the run is at {}", output::strong(&address)));
         output::line(&output::quiet("Ctrl-C stops it"));
         open(&address);
@@ -166,26 +171,23 @@ pub(crate) fn watch(order: Order, workbench: Workbench, folders: &Folders) -> Co
 }
 
 /// Starts a run and returns its URL. For a saved failure, the URL opens the Failure view.
-async fn start(serving: &Serving, order: Order) -> Result<String, Failure> {
-    let view = if order.experiment.ends_with(".json") { "/failure" } else { "" };
-    match serving.start(order).await {
+async fn start(serving: &Serving, run_request: RunRequest) -> Result<String, Failure> {
+    let view = if run_request.experiment.ends_with(".json") { "/failure" } else { "" };
+    match serving.start(run_request).await {
         Ok(run) => Ok(serving.address_of(&run) + view),
-        Err(LabStartError::Order(problems)) => Err(problems.into()),
+        Err(LabStartError::RunRequest(problems)) => Err(problems.into()),
         Err(other) => Err(Failure::run(other)),
     }
 }
 
+/// Starts a lab, calls `begin` with it, and serves until the user interrupts the command.
 fn until_stopped(options: LabOptions, begin: impl AsyncFnOnce(&Serving) -> Result<(), Failure>) -> CommandResult {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(Failure::run)?;
     runtime.block_on(async {
         let serving = serve(options).await.map_err(Failure::input)?;
-        let (interrupt, requested) = (Interrupt::listen(), Arc::new(Notify::new()));
-        interrupt.tell({
-            let requested = Arc::clone(&requested);
-            move || requested.notify_one()
-        });
+        let stop_requested = crate::node::shutdown_signal();
         begin(&serving).await?;
-        requested.notified().await;
+        stop_requested.notified().await;
         output::note("stopping the runs");
         if !serving.stop().await {
             output::note("a run did not stop in time; its processes exit with this one");
@@ -215,9 +217,13 @@ fn open(address: &str) {
         _ if std::env::var_os("DISPLAY").or(std::env::var_os("WAYLAND_DISPLAY")).is_none() => return,
         _ => ("xdg-open", &[]),
     };
-    let quiet = || Stdio::null();
-    let opened =
-        Command::new(program).args(arguments).arg(address).stdin(quiet()).stdout(quiet()).stderr(quiet()).spawn();
+    let opened = Command::new(program)
+        .args(arguments)
+        .arg(address)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn();
     if let Ok(mut browser) = opened {
         // Reap the child so that it does not become a zombie.
         std::thread::spawn(move || browser.wait());

@@ -5,6 +5,7 @@
 //!
 //! Unlike in Compose, unquoted dates and octal escapes in env files stay as written. If any service has an
 //! `ipv4_address`, the subnet's broadcast address does not work, and packet captures show `10.0.0.N`.
+#![warn(clippy::disallowed_methods)]
 
 mod dependencies;
 mod discovery;
@@ -13,7 +14,6 @@ mod environment;
 mod error;
 mod files;
 mod host;
-mod indentation;
 mod interpolation;
 mod keys;
 mod lifecycle;
@@ -38,7 +38,7 @@ use std::path::Path;
 
 pub use error::Error;
 pub use options::{Options, Setting};
-pub use secrets::{Literals, Secret, Secrets, Sources, fill as fill_secrets, mask_variables};
+pub use secrets::{Literals, Secret, Secrets, Sources, fill as fill_secrets, masks_of_variables};
 
 /// The services of a Compose file, and its settings for Rumormill.
 #[derive(Clone, Debug, PartialEq)]

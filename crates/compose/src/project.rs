@@ -12,7 +12,7 @@ use crate::notes::Notes;
 use crate::obstacles::Obstacles;
 use crate::options::{self, EXTENSION, Options, Selection};
 use crate::paths::Paths;
-use crate::secrets::is_passed_on;
+use crate::secrets::{Literals, is_passed_on};
 use crate::service::Service;
 use crate::variables::{PROJECT_NAME, Shell};
 use crate::{Stack, dependencies, discovery, networks};
@@ -51,7 +51,7 @@ pub(crate) fn read(file: &Path, folder: &Path, environment: Lookup, options: &Op
     let notes = Notes::default();
     let mut shell = Shell::new(environment);
     let mut options = options.clone();
-    shell.concealer.conceal_options(&mut options.test_commands);
+    shell.concealer.add_literals(Literals::of_test_commands(&mut options.test_commands));
     let options = &options;
     let defaults = shell.defaults(None, &discovery::env_files(options, &paths, environment), &paths, &notes)?;
 
@@ -101,7 +101,7 @@ fn reduce(name: &str) -> Option<String> {
     let mut name = name.to_lowercase();
     name.retain(|next| next.is_ascii_alphanumeric() || "_-".contains(next));
     let name = name.trim_start_matches(['_', '-']);
-    (!name.is_empty()).then(|| name.to_owned())
+    if name.is_empty() { None } else { Some(name.to_owned()) }
 }
 
 /// Those of the command line, of the variable, or of `x-rumormill`.
@@ -159,7 +159,9 @@ fn hosts<'a>(active: &[&'a Node], context: &Context<'a>) -> Result<Vec<ServiceHo
 /// Fails with all that is wrong with any of them.
 fn read_all<'a>(active: &[&'a Node], context: &Context<'a>) -> Result<Vec<Service<'a>>> {
     let mut obstacles = Obstacles::default();
-    context.notes.take_refusals().into_iter().for_each(|error| obstacles.add_mistake(error));
+    for error in context.notes.take_refusals() {
+        obstacles.add_mistake(error);
+    }
     let mut network = networks::Network::default();
     let mut services = Vec::new();
     let mut count = 0;

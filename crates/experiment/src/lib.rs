@@ -4,11 +4,11 @@
 //! stop condition. Start with [`Gallery::find`] to load an [`Experiment`] by name, or [`Experiment::read`] to parse one
 //! from text. [`Experiment::resolve`] then turns the user's parameter [`Values`] into the [`Setup`] of a run. Invalid
 //! input is reported as a [`Problem`] with its location.
+#![warn(clippy::disallowed_methods)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod combinations;
 mod compose;
-mod deprecated;
 mod describe;
 mod expression;
 mod fault;
@@ -35,9 +35,8 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-pub use deprecated::*;
 pub use expression::{Expression, fuzz_expression};
-pub use fault::{read_fault, read_faults};
+pub use fault::read_faults;
 pub use gallery::{Embedded, Entry, Experiments, Gallery, PLANETLAB, read_text};
 pub use mode::Mode;
 pub use parameter::{COUNT_MAX, Kind, Parameter};
@@ -99,7 +98,10 @@ impl Experiment {
     /// Fails if the source is not a valid experiment, or does not resolve with its default values.
     pub fn read(name: &str, source: impl Into<Arc<str>>, path: Option<PathBuf>) -> Result<Self, Problem> {
         let source = source.into();
-        let file = path.as_ref().map_or_else(|| format!("{name}.star"), |path| path.display().to_string());
+        let file = match &path {
+            Some(path) => path.display().to_string(),
+            None => format!("{name}.star"),
+        };
         let definition = language::define(&file, &source)?;
         let mut modes = Vec::new();
         for mode in &definition.modes {
@@ -188,16 +190,9 @@ impl Experiment {
     /// combination of the file's `explore` values for the remaining parameters.
     #[must_use]
     pub fn variants(&self, chosen: &Values) -> Vec<Values> {
-        let chosen = self.with_current_names(chosen);
         let explore = language::define(&self.file(), &self.source).map(|definition| definition.explore);
         let open = explore.into_iter().flatten().filter(|(name, _)| !chosen.contains_key(name));
-        combinations::of(&chosen, &Vec::from_iter(open))
-    }
-
-    /// Returns `values` with deprecated parameter names replaced by the names that the file declares.
-    #[must_use]
-    pub fn with_current_names(&self, values: &Values) -> Values {
-        rumormill_core::parameters::with_current_names(values, |name| self.parameter(name).is_some())
+        combinations::of(chosen, &Vec::from_iter(open))
     }
 
     /// Returns the parameter with this name.

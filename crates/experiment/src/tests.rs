@@ -121,14 +121,14 @@ fn experiment_round_trips_through_its_text_form() {
         let experiment = read(&file(arguments)).unwrap();
         let values = Values::from([("peers".to_string(), json!("1_7"))]);
         let setup = experiment.resolve(&values).unwrap();
-        let written = experiment.write("a comment\nof two lines", "it", &values, &setup);
+        let written = experiment.write("a comment\nof two lines", "it", &values, &setup, None);
         let again = read(&written.text).unwrap_or_else(|error| panic!("{error}\n{}", written.text));
         assert_eq!(again.resolve(&Values::new()).unwrap(), setup, "{}", written.text);
         assert_eq!((again.about, again.modes, again.check), (experiment.about, experiment.modes, experiment.check));
     }
     let flood = Gallery::new().find("flood").unwrap();
     let setup = flood.resolve(&Values::new()).unwrap();
-    let again = read(&flood.write("", "it", &Values::new(), &setup).text).unwrap();
+    let again = read(&flood.write("", "it", &Values::new(), &setup, None).text).unwrap();
     assert_eq!(again.parameters, flood.parameters);
 }
 

@@ -4,15 +4,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::rewind::At;
-use rumormill_core::parameters::with_current_names;
 use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::{Instant, Parameters, Value};
 use rumormill_sim::SettingsError;
 use rumormill_trace::{Parent, RunFile};
 use serde_json::Value as Json;
 
-use super::order::parameter_problem;
-use super::{Mode, Order, Resolved, Speed, Workbench, limits};
+use super::run_request::parameter_problem;
+use super::{Mode, Resolved, RunRequest, Speed, Workbench, limits};
 use rumormill_experiment::{Experiment, Kind, Parameter, Problem, Problems, Setup, Stop, Values};
 
 /// The point at which a run branches from its parent.
@@ -56,12 +55,14 @@ impl Workbench {
             setup.stop.time_limit = time_limit;
         }
         let planned = setup.plan.faults.len();
-        let values = with_current_names(&change.values, |name| parent.parameters.0.contains_key(name));
-        let parameters = changed(&experiment, parent, &values)?;
-        let set = (!parameters.0.is_empty()).then_some(Fault::Set { parameters });
-        let added = set.into_iter().chain(change.faults.iter().map(|fault| renamed(fault.clone(), &parent.parameters)));
-        setup.plan.faults.extend(added.map(|fault| Timed { at, fault }));
-        let order = Order {
+        let parameters = changed(&experiment, parent, &change.values)?;
+        if !parameters.0.is_empty() {
+            setup.plan.faults.push(Timed { at, fault: Fault::Set { parameters } });
+        }
+        for fault in &change.faults {
+            setup.plan.faults.push(Timed { at, fault: fault.clone() });
+        }
+        let run_request = RunRequest {
             values: values_of(parent),
             mode: Mode::Sim,
             seed: parent.seed,
@@ -73,9 +74,9 @@ impl Workbench {
                 at,
                 by_hand: parent.by_hand + (setup.plan.faults.len() - planned) as u32,
             }),
-            ..Order::new(parent.experiment.clone())
+            ..RunRequest::new(parent.experiment.clone())
         };
-        let resolved = Resolved { order, experiment, setup };
+        let resolved = Resolved { run_request, experiment, setup };
         limits::check(&resolved, protocol.state_bytes(), 1)?;
         protocol.check(&resolved.setup.parameters).map_err(|error| parameter_problem(&error))?;
         protocol.check_settings(&resolved.settings()).map_err(|error| fault_problem(&error, planned))?;
@@ -87,11 +88,10 @@ impl Workbench {
     /// # Errors
     /// When the run is not a simulation, or ended before `after`.
     pub fn branch_time(&self, parent: &RunFile, after: Duration) -> Result<Duration, Problem> {
-        let protocol = self.protocol_of_run(parent).ok();
-        let protocol = protocol.filter(|_| parent.mode == rumormill_trace::Mode::Sim).ok_or_else(|| {
-            Problem::new(format!("{} cannot be re-executed by this program", parent.name))
-                .next("only a simulation can be branched")
-        })?;
+        let (Ok(protocol), rumormill_trace::Mode::Sim) = (self.protocol_of_run(parent), parent.mode) else {
+            let problem = Problem::new(format!("{} cannot be re-executed by this program", parent.name));
+            return Err(problem.next("only a simulation can be branched"));
+        };
         let ended = parent.outcome.is_some() && after.as_secs_f64() > parent.virtual_seconds;
         if ended {
             let message = format!("the run ended after {} s", parent.virtual_seconds);
@@ -103,14 +103,6 @@ impl Workbench {
         let at = simulation.fault_time(At::Time(Instant::ZERO + after), Instant::MAX);
         at.map(|at| at.since(Instant::ZERO)).map_err(|error| Problem::field("at", error.to_string()))
     }
-}
-
-/// Replaces deprecated parameter names in a fault with the names that the run uses.
-pub(crate) fn renamed(mut fault: Fault, of_run: &Parameters) -> Fault {
-    if let Fault::Set { parameters } = &mut fault {
-        parameters.0 = with_current_names(&parameters.0, |name| of_run.0.contains_key(name));
-    }
-    fault
 }
 
 /// Rebuilds the experiment from the parent's run file, because the experiment file may have changed.
@@ -136,13 +128,15 @@ fn experiment_of(parent: &RunFile) -> Experiment {
 }
 
 fn setup_of(parent: &RunFile) -> Setup {
-    let totals = parent.parameters.0.iter().filter_map(|(name, value)| match value {
-        Value::PerPeer(values) => Some((name.clone(), values.iter().sum())),
-        _ => None,
-    });
+    let mut totals = BTreeMap::new();
+    for (name, value) in &parent.parameters.0 {
+        if let Value::PerPeer(values) = value {
+            totals.insert(name.clone(), values.iter().sum());
+        }
+    }
     let settings = super::settings_of(parent, 1);
     Setup {
-        totals: totals.collect(),
+        totals,
         parameters: parent.parameters.clone(),
         peers: parent.peers,
         topology: parent.topology,
@@ -210,20 +204,16 @@ fn of_type(name: &str, value: &Value) -> Parameter {
     }
 }
 
-/// Converts a validation error in a branch's faults to a problem that names the offending request field.
+/// Converts a validation error to a problem that names the offending request field. The request's faults follow the
+/// `planned` ones.
 fn fault_problem(error: &SettingsError, planned: usize) -> Problem {
-    let why = error.why();
-    let place = error.field().strip_prefix("plan.faults[").and_then(|rest| rest.split_once(']'));
-    let place = place.and_then(|(place, rest)| Some((place.parse::<usize>().ok()?.checked_sub(planned)?, rest)));
-    match place {
-        Some((_, rest)) if rest.starts_with(".parameters.") => Problem::field(&rest[".parameters.".len()..], why),
-        // The protocol's message starts with the parameter's name.
-        Some((_, "")) if why.contains(": ") => {
-            let (name, why) = why.split_once(": ").unwrap_or(("values", &why));
-            Problem::field(name, why)
-        }
-        Some((place, rest)) => Problem::field(format!("faults[{place}]{rest}"), why),
-        None => Problem::field(error.field(), why),
+    match error {
+        SettingsError::Fault { index, error } if *index >= planned => match &**error {
+            SettingsError::Unchangeable { parameter, why, .. } => Problem::field(parameter, why),
+            SettingsError::Parameter { error, .. } => parameter_problem(error),
+            _ => Problem::field(format!("faults[{}]{}", index - planned, error.field()), error.why()),
+        },
+        _ => Problem::field(error.field(), error.why()),
     }
 }
 

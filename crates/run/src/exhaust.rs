@@ -2,14 +2,13 @@
 
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
-use std::time::Duration;
 
 use rumormill_experiment::{Problem, Problems};
-use rumormill_sim::search::{Exhaustive, Progress, Verdict};
+use rumormill_search::{Exhaustive, Progress, Verdict};
 
 use super::explore::Prepared;
 use super::variants::Variants;
-use super::{Effort, Mode, Order, Resolved, Search, Workbench};
+use super::{Mode, Resolved, RunRequest, SearchRequest, Workbench};
 
 /// The result of [`Workbench::exhaust`].
 #[derive(Clone, Debug)]
@@ -28,24 +27,28 @@ impl Workbench {
     /// values. `configure` sets the check's other options.
     ///
     /// # Errors
-    /// When the request is invalid, its protocol cannot be checked exhaustively, or the file cannot be written.
+    /// When the request is invalid, or its protocol cannot be checked exhaustively. A counterexample that cannot be
+    /// saved is no error: see [`Exhausted::unsaved`].
     pub fn exhaust(
         &self,
-        order: &Order,
-        (search, time_budget): (&Search<'_>, Option<Duration>),
+        request: &SearchRequest,
         configure: impl FnOnce(Exhaustive<'_>) -> Exhaustive<'_>,
         progress: impl Fn(Progress<'_>) + Sync,
         cancel: &AtomicBool,
     ) -> Result<Exhausted, Problems> {
-        let order = Order { mode: Mode::Sim, threads: 1, ..order.clone() };
-        let resolved = Resolved::of(self.gallery.find(&order.experiment)?, order.clone(), &self.registry)?;
-        let prepared = Prepared::new(self, &order, Variants::new(vec![resolved]), 0)?;
-        let check = Exhaustive::of(
-            prepared.search(search, Effort { time_budget, is_guided: false, seeds_min: None })?.watch(progress, cancel),
-        );
+        let run_request = RunRequest { mode: Mode::Sim, threads: 1, ..request.run_request.clone() };
+        let resolved = Resolved::of(self.gallery.find(&run_request.experiment)?, run_request.clone(), &self.registry)?;
+        let unguided = SearchRequest { run_request, is_guided: false, ..request.clone() };
+        let prepared = Prepared::new(self, &unguided, Variants::new(vec![resolved]))?;
+        let check = Exhaustive::of(prepared.search()?.watch(progress, cancel));
         let verdict = configure(check).run().map_err(Problem::new)?;
-        let saved = verdict.counterexample.as_ref().map(|found| prepared.save(found, search.folder));
-        let unsaved = saved.as_ref().and_then(|saved| saved.as_ref().err()).map(ToString::to_string);
-        Ok(Exhausted { verdict, saved: saved.and_then(Result::ok), unsaved })
+        let mut exhausted = Exhausted { verdict, saved: None, unsaved: None };
+        if let Some(found) = &exhausted.verdict.counterexample {
+            match prepared.save(found, &request.failures) {
+                Ok(saved) => exhausted.saved = Some(saved),
+                Err(problem) => exhausted.unsaved = Some(problem.to_string()),
+            }
+        }
+        Ok(exhausted)
     }
 }

@@ -7,7 +7,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Timed};
-use rumormill_sim::search::Assessment;
+use rumormill_search::Assessment;
 use rumormill_sim::{Settings, SettingsError};
 use rumormill_trace::RunFile;
 
@@ -125,10 +125,14 @@ pub enum InjectError {
 
 impl InjectError {
     pub(super) fn of(error: &SettingsError) -> Self {
-        if *error == SettingsError::Ended {
-            return Self::Over;
+        match error {
+            SettingsError::Ended => Self::Over,
+            // A fault for real peers is validated as the only one of a plan.
+            SettingsError::Fault { error, .. } => {
+                Self::Wrong { field: format!("fault{}", error.field()), why: error.why() }
+            }
+            _ => Self::Wrong { field: error.field(), why: error.why() },
         }
-        Self::Wrong { field: error.field().replace("plan.faults[0]", "fault"), why: error.why() }
     }
 }
 
@@ -136,8 +140,10 @@ impl RunController {
     pub(super) fn new(control: &Arc<Control>, resolved: &Resolved) -> Self {
         let mut settings = resolved.settings();
         settings.plan.faults.clear();
-        control.lock().speed = (resolved.order.mode == Mode::Sim).then_some(resolved.order.speed);
-        Self { control: Arc::clone(control), settings: Arc::new(settings), mode: resolved.order.mode }
+        if resolved.run_request.mode == Mode::Sim {
+            control.lock().speed = Some(resolved.run_request.speed);
+        }
+        Self { control: Arc::clone(control), settings: Arc::new(settings), mode: resolved.run_request.mode }
     }
 
     /// Asks the run to stop.
@@ -159,7 +165,9 @@ impl RunController {
 
     /// Changes the speed of a simulation, which does not change its result.
     pub fn set_speed(&self, speed: Speed) {
-        self.control.lock().speed.iter_mut().for_each(|known| *known = speed);
+        if let Some(current) = &mut self.control.lock().speed {
+            *current = speed;
+        }
     }
 
     /// Injects a fault and returns it with its time. Blocks until it is applied, typically for tens of milliseconds.
@@ -168,7 +176,6 @@ impl RunController {
     /// # Errors
     /// When the fault is invalid for this run, or the run has ended.
     pub fn inject(&self, fault: Fault) -> Result<Timed, InjectError> {
-        let fault = crate::branch::renamed(fault, &self.settings.parameters);
         self.check(&fault)?;
         let answer = self.control.request_fault(fault)?;
         match answer.recv_timeout(INJECT_TIMEOUT) {
@@ -195,13 +202,15 @@ impl RunController {
 /// State shared between a run and its handles.
 #[derive(Debug, Default)]
 pub(super) struct Control {
-    pending: Mutex<PendingFaults>,
+    state: Mutex<SharedState>,
     wakeup: Condvar,
 }
 
+/// The requests that the handles have made of a run, and what the run has published for them.
 #[derive(Debug, Default)]
-pub(super) struct PendingFaults {
+pub(super) struct SharedState {
     pub(super) stop: bool,
+    /// The speed of a simulation, or `None` for real processes.
     pub(super) speed: Option<Speed>,
     pub(super) faults: Vec<FaultRequest>,
     /// The total number of manual faults, including pending ones.
@@ -221,8 +230,8 @@ pub(super) struct FaultRequest {
 }
 
 impl Control {
-    pub(super) fn lock(&self) -> MutexGuard<'_, PendingFaults> {
-        self.pending.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn lock(&self) -> MutexGuard<'_, SharedState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn stop(&self) {
@@ -265,7 +274,6 @@ impl Control {
     pub(super) fn sleep(&self, span: Duration) {
         let pending = self.lock();
         // The caller rereads its clock, so waking early or late is harmless.
-        let sleeps = |pending: &mut PendingFaults| !pending.stop && pending.faults.is_empty();
-        drop(self.wakeup.wait_timeout_while(pending, span, sleeps));
+        drop(self.wakeup.wait_timeout_while(pending, span, |state| !state.stop && state.faults.is_empty()));
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::PropertyLine;
 use rumormill_core::Outcome;
-use rumormill_core::property::{label, labels};
+use rumormill_core::property::listed;
 use rumormill_trace::{Run, State, Violation};
 use serde::Serialize;
 
@@ -28,7 +28,7 @@ pub struct Rechecked {
     pub violations: Vec<Violation>,
     /// The checked properties that had nothing to check, or got no verdict.
     pub vacuous: Vec<&'static str>,
-    /// Why a property got no verdict, if one did not.
+    /// The first property that got no verdict and the reason, as a sentence. `None` if there is no such property.
     pub undecided: Option<String>,
 }
 
@@ -42,16 +42,26 @@ impl Workbench {
         let file = run.file();
         let protocol = self.protocol_of_run(file)?;
         let known = protocol.properties();
-        let wanted =
+        let requested =
             if names.is_empty() { vec![rumormill_experiment::ALL_PROPERTIES.to_string()] } else { names.to_vec() };
-        let chosen = checks::resolve(&wanted, &known)?;
+        let chosen = checks::resolve(&requested, &known)?;
         let mut checker = protocol.trace_checker(&chosen);
-        let names_checked: Vec<&str> = checker.names().collect();
-        let is_chosen = |line: &&PropertyLine| chosen.iter().any(|name| name == line.name);
-        let (checked, not_checked): (Vec<_>, Vec<_>) =
-            known.iter().filter(is_chosen).copied().partition(|line| names_checked.contains(&line.name));
+        // The checker takes only those chosen properties that a trace can decide.
+        let checkable: Vec<&str> = checker.names().collect();
+        let mut checked = Vec::new();
+        let mut not_checked = Vec::new();
+        for property in known {
+            if !chosen.iter().any(|name| name == property.name) {
+                continue;
+            }
+            if checkable.contains(&property.name) {
+                checked.push(property);
+            } else {
+                not_checked.push(property);
+            }
+        }
         if checked.is_empty() {
-            let message = format!("no trace property among {}", labels(&chosen));
+            let message = format!("no trace property among {}", listed(&chosen));
             return Err(Problem::field("property", message).next("run the experiment again to check it").into());
         }
         require_complete(run)?;
@@ -62,14 +72,23 @@ impl Workbench {
             checker.read(&event);
         }
         let has_ended = matches!(file.outcome, Some(Outcome::Completed | Outcome::TimeLimit | Outcome::Violated));
-        // Skip the end-of-run checks if a violation aborted the run.
-        if has_ended && file.violations.iter().all(|violation| violation.event.is_none()) {
+        // A violation that has an event aborted the run there. One without was found by the end-of-run checks.
+        let was_aborted = file.violations.iter().any(|violation| violation.event.is_some());
+        if has_ended && !was_aborted {
             checker.end();
         }
         let violations = checker.violations().iter().map(recorded).collect();
-        let undecided = checker.undecided().first().map(|(name, why)| format!("{} is undecided: {why}", label(name)));
-        let (run, outcome, vacuous) = (file.name.clone(), file.outcome, checker.vacuous().into());
-        Ok(Rechecked { run, outcome, checked, not_checked, events, violations, vacuous, undecided })
+        let undecided = checker.undecided().first().map(|(name, why)| format!("{} is undecided: {why}", name));
+        Ok(Rechecked {
+            run: file.name.clone(),
+            outcome: file.outcome,
+            checked,
+            not_checked,
+            events,
+            violations,
+            vacuous: checker.vacuous().into(),
+            undecided,
+        })
     }
 }
 

@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::gauges::Gauges;
 use super::trial::Trial;
-use super::{Mode, Order, Resolved, Workbench};
+use super::{Mode, Resolved, RunRequest, Workbench};
 use rumormill_experiment::{Problem, Problems};
 
 /// The maximum number of runs in a sweep: parameter values times seeds.
@@ -26,7 +26,7 @@ pub(crate) const UNITS: [&str; 6] = ["", "s", "events", "messages", "bytes", "sh
 #[derive(Clone, Debug)]
 pub struct Sweep {
     /// The base request: the experiment, the other parameter values and the mode.
-    pub order: Order,
+    pub run_request: RunRequest,
     /// The parameter to vary.
     pub parameter: String,
     /// The values to try.
@@ -70,8 +70,21 @@ pub struct Point {
     pub outcomes: BTreeMap<&'static str, u64>,
     /// The seeds of the runs that did not complete, in ascending order.
     pub failing: Vec<u64>,
+    /// The [error](RunOfSweep::error) of the first run that has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<RunError>,
     /// The metrics by name.
     pub measures: BTreeMap<String, Measure>,
+}
+
+/// Why a run of a sweep has failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct RunError {
+    /// The run's seed.
+    pub seed: u64,
+    /// Its error.
+    pub text: String,
 }
 
 /// The statistics of one metric across all seeds, for one value of the swept parameter.
@@ -104,6 +117,9 @@ pub struct RunOfSweep {
     pub seed: u64,
     /// Its outcome.
     pub outcome: Outcome,
+    /// Why it has failed: the text of its first violation, or of its panic or error.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
     /// The run's metrics, as (name, unit, value).
     pub measures: Vec<(String, &'static str, f64)>,
 }
@@ -125,23 +141,29 @@ impl Workbench {
                 format!("{} points with {seeds} seeds each exceed the limit of {RUNS_MAX} runs", sweep.points.len());
             return Err(Problem::field("seeds", message).next("use fewer points or seeds").into());
         }
-        let resolve = |value: &serde_json::Value| {
-            let mut order = Order { threads: 1, record: None, ..sweep.order.clone() };
-            order.values.insert(sweep.parameter.clone(), value.clone());
-            let Order { experiment: name, values, .. } = order.clone();
-            self.resolve(order).map_err(|Problems(problems)| {
-                let at = |problem: Problem| Problem {
-                    message: format!("at {} = {}: {}", sweep.parameter, shown(value), problem.message),
-                    ..problem
-                };
-                // An unknown parameter is an error for every swept value, so do not attribute it to this one.
-                let unknown = self.gallery.find(&name).is_ok_and(|experiment| {
-                    experiment.with_current_names(&values).keys().any(|name| experiment.parameter(name).is_none())
-                });
-                if unknown { Problems(problems) } else { Problems(problems.into_iter().map(at).collect()) }
-            })
+        sweep.points.iter().map(|value| self.resolve_point(sweep, value)).collect()
+    }
+
+    /// Resolves a sweep's request for one value of its parameter. The errors name that value.
+    fn resolve_point(&self, sweep: &Sweep, value: &serde_json::Value) -> Result<Resolved, Problems> {
+        let mut run_request = RunRequest { threads: 1, record: None, ..sweep.run_request.clone() };
+        run_request.values.insert(sweep.parameter.clone(), value.clone());
+        let mut problems = match self.resolve(run_request.clone()) {
+            Ok(resolved) => return Ok(resolved),
+            Err(problems) => problems,
         };
-        sweep.points.iter().map(resolve).collect()
+        // An unknown parameter is an error for every swept value, so do not attribute it to this one.
+        if !self.sets_unknown_parameter(&run_request) {
+            for problem in &mut problems.0 {
+                problem.message = format!("at {} = {}: {}", sweep.parameter, shown(value), problem.message);
+            }
+        }
+        Err(problems)
+    }
+
+    fn sets_unknown_parameter(&self, run_request: &RunRequest) -> bool {
+        let Ok(experiment) = self.gallery.find(&run_request.experiment) else { return false };
+        run_request.values.keys().any(|name| experiment.parameter(name).is_none())
     }
 
     /// Runs a sweep: simulations on `threads` threads, real processes one run at a time. `progress` is called after
@@ -177,19 +199,23 @@ impl Workbench {
         let work = || {
             while !cancel.load(Ordering::Relaxed) {
                 let place = next.fetch_add(step, Ordering::Relaxed);
-                let Some(resolved) = points.get(place / seeds.len()) else { return };
-                let (point, seed) = (place / seeds.len(), seeds[place % seeds.len()]);
-                let gauges = is_measured.then(Gauges::default);
+                let point = place / seeds.len();
+                let seed = seeds[place % seeds.len()];
+                let Some(resolved) = points.get(point) else { return };
+                let gauges = if is_measured { Some(Gauges::default()) } else { None };
                 let trial = self.measured_trial(resolved, &resolved.setup, seed, cancel, gauges);
                 let Some(trial) = trial else { continue };
-                let run = RunOfSweep { point, seed, outcome: trial.outcome, measures: measures(resolved, &trial) };
+                let measures = measures(resolved, &trial);
+                let run = RunOfSweep { point, seed, outcome: trial.outcome, error: trial.error, measures };
                 progress(&run);
                 runs.lock().unwrap_or_else(PoisonError::into_inner).push(run);
             }
         };
-        let threads = if sweep.order.mode == Mode::Sim { threads.max(1) } else { 1 };
+        let threads = if sweep.run_request.mode == Mode::Sim { threads.max(1) } else { 1 };
         std::thread::scope(|scope| {
-            (1..threads).for_each(|_| drop(scope.spawn(work)));
+            for _ in 1..threads {
+                scope.spawn(work);
+            }
             work();
         });
         let mut runs = runs.into_inner().unwrap_or_else(PoisonError::into_inner);
@@ -203,17 +229,25 @@ impl Sweep {
     #[must_use]
     pub fn summary(&self, runs: &[RunOfSweep], cancelled: bool) -> Swept {
         let seeds = [*self.seeds.start(), *self.seeds.end()];
-        let of = |(place, value): (usize, &serde_json::Value)| {
-            let mut runs: Vec<&RunOfSweep> = runs.iter().filter(|run| run.point == place).collect();
-            runs.sort_by_key(|run| run.seed);
-            Point::of(value, seeds[1].saturating_sub(seeds[0]).saturating_add(1), &runs)
-        };
-        let points: Vec<Point> = self.points.iter().enumerate().map(of).collect();
+        let runs_per_point = self.seeds.end().saturating_sub(*self.seeds.start()).saturating_add(1);
+        let mut points = Vec::new();
+        for (index, value) in self.points.iter().enumerate() {
+            let mut runs_of_point: Vec<&RunOfSweep> = runs.iter().filter(|run| run.point == index).collect();
+            runs_of_point.sort_by_key(|run| run.seed);
+            points.push(Point::of(value, runs_per_point, &runs_of_point));
+        }
         let mut measures: Vec<String> = points.iter().flat_map(|point| point.measures.keys().cloned()).collect();
         measures.sort_unstable();
         measures.dedup();
-        let (experiment, mode) = (self.order.experiment.clone(), self.order.mode);
-        Swept { experiment, mode, parameter: self.parameter.clone(), seeds, points, measures, cancelled }
+        Swept {
+            experiment: self.run_request.experiment.clone(),
+            mode: self.run_request.mode,
+            parameter: self.parameter.clone(),
+            seeds,
+            points,
+            measures,
+            cancelled,
+        }
     }
 
     /// Formats one CSV row per run: parameter value, seed, outcome and metrics. Missing metrics are left empty.
@@ -223,18 +257,20 @@ impl Sweep {
             runs.iter().flat_map(|run| run.measures.iter().map(|(name, ..)| name.as_str())).collect();
         names.sort_unstable();
         names.dedup();
-        let field = |text: &str| rumormill_core::escape::csv(text).to_string();
+
         let head = [&[self.parameter.as_str(), "seed", "outcome"], &names[..]].concat();
-        let mut csv = head.into_iter().map(field).collect::<Vec<_>>().join(",") + "\n";
+        let mut csv = head.into_iter().map(csv_field).collect::<Vec<_>>().join(",") + "\n";
         let mut runs: Vec<&RunOfSweep> = runs.iter().collect();
         runs.sort_by_key(|run| (run.point, run.seed));
         for run in runs {
             let value = self.points.get(run.point).map(shown).unwrap_or_default();
-            let mut cells = vec![field(&value), run.seed.to_string(), run.outcome.to_string()];
-            cells.extend(names.iter().map(|name| {
-                let found = run.measures.iter().find(|(known, ..)| known == name);
-                found.map(|(_, _, value)| value.to_string()).unwrap_or_default()
-            }));
+            let mut cells = vec![csv_field(&value), run.seed.to_string(), run.outcome.to_string()];
+            for name in &names {
+                match run.measures.iter().find(|(known, ..)| known == name) {
+                    Some((_, _, value)) => cells.push(value.to_string()),
+                    None => cells.push(String::new()),
+                }
+            }
             csv += &(cells.join(",") + "\n");
         }
         csv
@@ -245,7 +281,13 @@ impl Point {
     fn of(value: &serde_json::Value, requested: u64, runs: &[&RunOfSweep]) -> Self {
         let mut outcomes = BTreeMap::new();
         let mut values: BTreeMap<String, (&'static str, Vec<f64>)> = BTreeMap::new();
+        let mut error = None;
         for run in runs {
+            if error.is_none()
+                && let Some(text) = &run.error
+            {
+                error = Some(RunError { seed: run.seed, text: text.clone() });
+            }
             *outcomes.entry(run.outcome.name()).or_default() += 1;
             for (name, unit, value) in &run.measures {
                 values.entry(name.clone()).or_insert_with(|| (unit, Vec::new())).1.push(*value);
@@ -257,6 +299,7 @@ impl Point {
             done: runs.len() as u64,
             outcomes,
             failing: runs.iter().filter(|run| run.outcome != Outcome::Completed).map(|run| run.seed).collect(),
+            error,
             measures: values.into_iter().map(|(name, (unit, values))| (name, Measure::of(unit, values))).collect(),
         }
     }
@@ -305,7 +348,14 @@ fn measures(resolved: &Resolved, trial: &Trial) -> Vec<(String, &'static str, f6
 
 /// Formats a parameter value as a user would type it.
 fn shown(value: &serde_json::Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_string)
+    match value {
+        serde_json::Value::String(text) => text.clone(),
+        other => other.to_string(),
+    }
+}
+
+fn csv_field(text: &str) -> String {
+    rumormill_core::escape::csv(text).to_string()
 }
 
 #[cfg(test)]
@@ -325,12 +375,18 @@ mod tests {
     #[test]
     fn csv_output_escapes_parameter_values() {
         let sweep = Sweep {
-            order: Order::new("flood"),
+            run_request: RunRequest::new("flood"),
             parameter: "messages".into(),
             points: vec![json!("1 if peerid == 1 else 0"), json!("max(1, \"2\")")],
             seeds: 1..=2,
         };
-        let run = |point, seed, outcome| RunOfSweep { point, seed, outcome, measures: vec![("x".into(), "s", 1.5)] };
+        let run = |point, seed, outcome| RunOfSweep {
+            point,
+            seed,
+            outcome,
+            error: None,
+            measures: vec![("x".into(), "s", 1.5)],
+        };
         let runs = [run(1, 2, Outcome::Completed), run(0, 1, Outcome::TimeLimit)];
         let csv = "messages,seed,outcome,x\n1 if peerid == 1 else 0,1,time-limit,1.5\n\"max(1, \"\"2\"\")\",2,completed,1.5\n";
         assert_eq!(sweep.csv(&runs), csv);

@@ -42,16 +42,19 @@ mod scheduler;
 mod seek;
 mod threads;
 
-pub(crate) use assess::totals_of;
-pub(crate) use control::{CheckedEngine, Control, ErasedLayout, TypedControl};
+pub use assess::totals_of;
+pub use control::{CheckedEngine, Control, ErasedLayout, TypedControl};
 
 pub(crate) use scheduler::Scheduler;
 
 /// The state of a run. `F` selects the event layout and the recorder.
-pub(crate) struct Engine<P: Protocol, F: Layout<P>> {
-    pub(crate) settings: Settings,
-    pub(crate) shards: Vec<Shard<P, F>>,
-    pub(crate) scheduler: Scheduler,
+pub struct Engine<P: Protocol, F: Layout<P>> {
+    /// The settings of the run.
+    pub settings: Settings,
+    /// The shards, in the order of their peers' numbers.
+    pub shards: Vec<Shard<P, F>>,
+    /// The virtual time, the current window and the outcome.
+    pub scheduler: Scheduler,
 }
 
 impl<P: Simulable, F: Layout<P>> Engine<P, F> {
@@ -140,9 +143,13 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         let planned = self.shards[0].timeline.iter().map(|scheduled| (scheduled.at, "plan", &scheduled.fault));
         let mut timeline: Vec<(u64, &str, &Fault)> = planned.chain([(at, "fault", fault)]).collect();
         timeline.sort_by_key(|(at, ..)| *at);
-        let faults = timeline.into_iter().map(|(_, field, fault)| (field.to_string(), fault));
-        Validators::with::<P, _>(&self.shards[0].config, |protocol| protocol.check(&self.settings.parameters, faults))
-            .map(drop)
+        let mut parameters = self.settings.parameters.clone();
+        Validators::with::<P, _>(&self.shards[0].config, |protocol| {
+            for (_, field, fault) in timeline {
+                protocol.check(&mut parameters, field, fault)?;
+            }
+            Ok(())
+        })
     }
 
     /// Like [`Control::advance`], but returns `None` if it was interrupted; see [`Shard::run_unless`].
@@ -218,8 +225,9 @@ pub(crate) fn needs_one_shard(fault: &Fault) -> bool {
 /// A recorded run with more peers than this emits its trace events after each bucket.
 const PIECEWISE_PEERS: usize = 10_000;
 
+/// Takes a shard's recorded trace events, lets its checks read them, and passes them to `sink` in order.
 #[inline]
-pub(crate) fn emit_recorded<P: Simulable, F: Layout<P>>(shard: &mut Shard<P, F>, sink: &mut dyn FnMut(&TraceEvent)) {
+pub fn emit_recorded<P: Simulable, F: Layout<P>>(shard: &mut Shard<P, F>, sink: &mut dyn FnMut(&TraceEvent)) {
     let mut record = shard.take_record();
     if !record.is_empty() {
         shard.read(&mut record);

@@ -8,7 +8,7 @@ use rumormill_check::TraceChecker;
 use rumormill_core::explanation::Names;
 use rumormill_core::plan::Timed;
 use rumormill_core::plan::words::span;
-use rumormill_core::property::{Gap, label, labels};
+use rumormill_core::property::{Gap, listed};
 use serde::{Deserialize, Serialize};
 
 use assertions::Assertions;
@@ -34,7 +34,8 @@ pub struct Inconclusive {
     pub gap: Gap,
     /// The cause and the remedy.
     pub text: String,
-    /// For [`Gap::Storm`] and for an endless loop, a run that shows it, in the format that [`replay`](crate::testing::replay) reads.
+    /// For [`Gap::Storm`] and for an endless loop, a run that shows it, in the format that
+    /// `rumormill_search::testing::replay` reads.
     #[serde(default)]
     pub run: Option<String>,
     #[serde(default)]
@@ -86,7 +87,8 @@ impl Inconclusive {
         Self { gap: Gap::NoEvidence, text, run: None, has_checked_nothing: false }
     }
 
-    pub(crate) fn new(gap: Gap, text: &str) -> Self {
+    /// Creates a reason from `text`, to which a full stop and advice on how to allow the gap are appended.
+    pub fn new(gap: Gap, text: &str) -> Self {
         let allow = format!("allow = [\"{}\"] in the experiment, or Search::allow(Gap::{gap:?})", gap.name());
         Self { gap, text: format!("{text}.{WAIVER}{allow}."), run: None, has_checked_nothing: false }
     }
@@ -129,8 +131,7 @@ impl Assessment {
     pub fn of_trace(checker: &TraceChecker) -> Self {
         let mut summary = Summary::default();
         (summary.vacuous, summary.properties) = checker.names().partition(|name| checker.vacuous().contains(name));
-        let gaps =
-            checker.undecided().iter().map(|(name, why)| undecided(&format!("{} is undecided: {why}", label(name))));
+        let gaps = checker.undecided().iter().map(|(name, why)| undecided(&format!("{} is undecided: {why}", name)));
         Self { summary, unapplied: Vec::new(), gaps: gaps.collect(), names: Names::default(), has_nemesis: false }
     }
 }
@@ -143,23 +144,25 @@ impl fmt::Display for Inconclusive {
 
 /// The strongest evidence for each property across all runs, and the first runs that got no verdict.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Witnessed {
+pub struct Witnessed {
     pub(crate) best: BTreeMap<String, Best>,
     /// A property and the operations that it needed in some run.
     pub(crate) needs: Option<(String, String)>,
     pub(crate) undecided: Option<String>,
     /// A run that was abandoned, as its description and its JSON.
-    pub(crate) storm: Option<(String, String)>,
+    pub storm: Option<(String, String)>,
+    /// For each assertion of a program, the count of the runs that have satisfied it.
     #[serde(default)]
-    pub(crate) assertions: Assertions,
+    pub assertions: Assertions,
     /// A test command that was to close a run, and did not end.
     #[serde(default)]
     pub(crate) unfinished: Option<String>,
     /// For hosts that bring their own tests: whether some run has had each kind of fault that the plan asks for.
     #[serde(default)]
-    pub(crate) faults: BTreeMap<String, bool>,
+    pub faults: BTreeMap<String, bool>,
+    /// The runs that were given up in a loop without system calls.
     #[serde(default)]
-    pub(crate) stuck: StuckRuns,
+    pub stuck: StuckRuns,
     /// The time of a fault that was planned after the time limit, and that limit.
     #[serde(default)]
     pub(crate) late_fault: Option<(Duration, Duration)>,
@@ -167,15 +170,16 @@ pub(crate) struct Witnessed {
 
 /// The runs that were given up because their faults had led a thread into a loop without system calls.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct StuckRuns {
-    pub(crate) count: u64,
+pub struct StuckRuns {
+    /// The number of such runs.
+    pub count: u64,
     /// The description and the JSON of the first.
-    pub(crate) first: Option<(String, String)>,
+    pub first: Option<(String, String)>,
 }
 
 impl StuckRuns {
     /// No experiment can allow this gap, since that would let an endless loop pass.
-    pub(crate) fn gap(&self) -> Option<Inconclusive> {
+    pub fn gap(&self) -> Option<Inconclusive> {
         let count = self.count;
         let (why, run) = self.first.as_ref()?;
         let text =
@@ -193,7 +197,8 @@ pub(crate) enum Best {
 }
 
 impl Witnessed {
-    pub(crate) fn merge(&mut self, other: Self) {
+    /// Adds the evidence of other runs. Where only the first example is kept, that of `self` takes precedence.
+    pub fn merge(&mut self, other: Self) {
         other.best.into_iter().for_each(|(name, best)| self.keep(name, best));
         self.needs = self.needs.take().or(other.needs);
         self.undecided = self.undecided.take().or(other.undecided);
@@ -212,17 +217,19 @@ impl Witnessed {
         }
     }
 
-    pub(crate) fn is_seen(&self, name: &str) -> bool {
+    /// Returns whether some run has had evidence for the named property.
+    pub fn is_seen(&self, name: &str) -> bool {
         self.best.get(name) == Some(&Best::Seen)
     }
 
-    pub(crate) fn is_known(&self, name: &str) -> bool {
+    /// Returns whether the named property has been recorded for some run, with or without evidence.
+    pub fn is_known(&self, name: &str) -> bool {
         self.best.contains_key(name)
     }
 }
 
 /// Returns why runs without failures are inconclusive. One of the properties in `names` must have had evidence.
-pub(crate) fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed) -> Vec<Inconclusive> {
+pub fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed) -> Vec<Inconclusive> {
     let undecided = witnessed.undecided.as_deref().map(undecided);
     let storm = witnessed.storm.as_ref().map(|(why, run)| {
         let text = format!("{} branches were given up in a message storm. The first: {why}", summary.abandoned);
@@ -253,7 +260,7 @@ pub(crate) fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed
         && !names.is_empty()
         && !names.iter().any(|name| witnessed.is_seen(name))
     {
-        let names = labels(names);
+        let names = listed(names);
         let text = format!(
             "no run gave {names} anything to check. Add the faults or requests that they are about, or other properties"
         );

@@ -78,20 +78,23 @@ pub fn explore(
 }
 
 /// Calls `work` on so many threads at once, of which the caller is one.
-pub(crate) fn on_threads(threads: u32, work: &(dyn Fn() + Sync)) {
+pub fn on_threads(threads: u32, work: &(dyn Fn() + Sync)) {
     std::thread::scope(|scope| {
         (1..threads).for_each(|_| drop(scope.spawn(work)));
         work();
     });
 }
 
-pub(crate) type ThreadId = std::thread::ThreadId;
+/// The identifier of an operating system thread.
+pub type ThreadId = std::thread::ThreadId;
 
-pub(crate) fn this_thread() -> ThreadId {
+/// Returns the id of the calling thread.
+pub fn this_thread() -> ThreadId {
     std::thread::current().id()
 }
 
-pub(crate) fn available_threads() -> u32 {
+/// Returns the number of threads that can run in parallel, or 1 if that is unknown.
+pub fn available_threads() -> u32 {
     std::thread::available_parallelism().map_or(1, |threads| threads.get() as u32)
 }
 

@@ -13,6 +13,7 @@ mod usage;
 
 use std::time::Duration;
 
+use rumormill_core::Launch;
 use rumormill_flood_protocol::Flood;
 use rumormill_net::{Assignment, Supervisor, peer_main};
 
@@ -25,8 +26,8 @@ use probe::Probe;
 fn peer_process() {
     let Ok(assignment) = Assignment::read(std::io::stdin().lock()) else { return };
     let ended = match assignment.protocol.as_str() {
-        "probe" => peer_main::<Probe>(assignment),
-        _ => peer_main::<Flood>(assignment),
+        "probe" => peer_main::<Probe>(assignment, Probe::config),
+        _ => peer_main::<Flood>(assignment, Flood::config),
     };
     if let Err(error) = ended {
         eprintln!("{error}");
@@ -47,7 +48,7 @@ fn supervisor_process() {
         let mut launch = flood(4, 0, |_| {});
         launch.args = peer_args();
         launch.until_time_limit = true;
-        let supervisor = Supervisor::start(launch).await.unwrap();
+        let supervisor = Supervisor::start(launch, Vec::new()).await.unwrap();
         let pids: Vec<String> = supervisor.pids().iter().map(u32::to_string).collect();
         println!("pids {}", pids.join(" "));
         tokio::time::sleep(Duration::from_secs(60)).await;

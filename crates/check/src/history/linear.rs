@@ -13,7 +13,6 @@
 //! The general problem is NP-complete, so the search may exceed its memory limit ([`REMEMBERED_MAX`]). The verdict is
 //! then undecided.
 
-mod deprecated;
 mod keys;
 mod memo;
 mod model;
@@ -25,13 +24,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_core::Instant;
 
-#[allow(deprecated)]
-pub use self::deprecated::{Counter, CounterOperation, Register, RegisterOperation};
 pub use self::keys::{Cell, Keys};
 pub use self::model::Model;
 pub use self::search::REMEMBERED_MAX;
-use self::search::search;
-pub(crate) use self::search::{Found, search_within};
+pub(crate) use self::search::{Found, search};
 use super::{Kind, Operation, OperationId, Order, SessionHistory, Value, Verdict};
 
 /// An operation on a model, with its invocation and response times.
@@ -57,14 +53,14 @@ pub fn linearizability_of<M: Model>(model: &M, operations: &[Timed<M::Operation>
     }
     let mut undecided = None;
     for (name, part) in parts {
-        match search(model, &part) {
+        match search(model, &part, REMEMBERED_MAX) {
             Found::Order(_) => {}
             Found::NoOrder => return witness::explain(model, &part),
             Found::LimitExceeded => undecided = undecided.or(Some((name, part.len()))),
         }
     }
     match undecided {
-        None => Verdict::Holds { judged: operations.len() },
+        None => Verdict::Holds { checked: operations.len() },
         Some((name, count)) => {
             let of = name.map_or_else(String::new, |name| format!(" of {name}"));
             let why = format!(
@@ -126,7 +122,7 @@ fn of_keys(operations: &[&Operation]) -> Verdict {
         }
     }
     match linearizability_of(&Keys, &hard) {
-        Verdict::Holds { judged: searched } => Verdict::Holds { judged: checked + searched },
+        Verdict::Holds { checked: searched } => Verdict::Holds { checked: checked + searched },
         other => other,
     }
 }

@@ -12,20 +12,12 @@ pub const BYTES_MAX: u64 = 1 << 30;
 impl History {
     /// Parses a history, and detects its format and encoding. Events of the nemesis are skipped.
     ///
-    /// Events are ordered by their `index` field, or else by file position. If ordering them by `time` would change the
-    /// verdict, the check is undecided.
+    /// If `order` is given, it alone determines the order of events. Otherwise they are ordered by their `index` field,
+    /// or else by file position, and if ordering them by `time` would change the verdict, the check is undecided.
     ///
     /// # Errors
-    /// When the text is malformed, its events cannot be paired, or there is no operation.
-    pub fn read(bytes: &[u8]) -> Result<Self, BadInput> {
-        Self::read_in_order(bytes, None)
-    }
-
-    /// Like [`History::read`], but if `order` is given, it alone determines the order of events.
-    ///
-    /// # Errors
-    /// As for `read`, and when an event lacks the field that `order` sorts by.
-    pub fn read_in_order(bytes: &[u8], order: Option<Order>) -> Result<Self, BadInput> {
+    /// When the text is malformed, its events cannot be paired or lack the field of `order`, or there is no operation.
+    pub fn read(bytes: &[u8], order: Option<Order>) -> Result<Self, BadInput> {
         let text = decode(bytes)?;
         let mut events = Events::default();
         let mut start = Reader::new(&text, false);
@@ -84,19 +76,21 @@ impl Datum {
     }
 }
 
+/// Decodes UTF-8, or UTF-16 that starts with a byte-order mark.
+///
+/// The standard library does it, because `encoding_rs` would add five crates to every program that uses the SDK.
 fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, BadInput> {
-    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = bytes.as_chunks().0.iter().copied().map(unit).collect();
-        String::from_utf16(&units).map(Cow::Owned).map_err(|error| BadInput { line: 0, text: error.to_string() })
+    let utf16 = match bytes {
+        [0xff, 0xfe, rest @ ..] => String::from_utf16le(rest),
+        [0xfe, 0xff, rest @ ..] => String::from_utf16be(rest),
+        [0xef, 0xbb, 0xbf, rest @ ..] | rest => {
+            return str::from_utf8(rest).map(Cow::Borrowed).map_err(|error| BadInput {
+                line: 1 + newlines(&rest[..error.valid_up_to()]),
+                text: "this is not UTF-8 text; unpack the file, or save it as UTF-8".into(),
+            });
+        }
     };
-    match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => str::from_utf8(rest).map(Cow::Borrowed).map_err(|error| BadInput {
-            line: 1 + newlines(&rest[..error.valid_up_to()]),
-            text: "this is not UTF-8 text; unpack the file, or save it as UTF-8".into(),
-        }),
-    }
+    utf16.map(Cow::Owned).map_err(|error| BadInput { line: 0, text: error.to_string() })
 }
 
 fn newlines(bytes: &[u8]) -> usize {
@@ -130,7 +124,7 @@ fn maps(text: &str, is_json: bool, events: &mut Events) -> Result<(), BadInput> 
 /// A fuzz target: reads any bytes as a history, and checks it against every model.
 pub fn fuzz(bytes: &[u8]) {
     assert!(History::memory_needed(bytes) <= History::MEMORY_PER_BYTE_MAX * bytes.len() as u64);
-    let Ok(history) = History::read(bytes).or_else(|_| History::read_in_order(bytes, Some(Order::Time))) else {
+    let Ok(history) = History::read(bytes, None).or_else(|_| History::read(bytes, Some(Order::Time))) else {
         return;
     };
     for &(_, model) in Model::NAMED {

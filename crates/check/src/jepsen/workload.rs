@@ -1,7 +1,5 @@
 //! Simulation workloads for Jepsen's models.
 
-#![allow(deprecated, reason = "implements the deprecated `Workload`")]
-
 use std::borrow::Cow;
 
 use rumormill_core::facts::{ClientCall, Complaint};
@@ -150,33 +148,6 @@ impl Checker {
     }
 }
 
-/// A [`Checker`] for a simulation.
-#[deprecated(note = "parse a `Checker`, and use `Model::draw` and `Checker::property`")]
-#[derive(Clone, Debug)]
-pub struct Workload(Checker);
-
-impl std::str::FromStr for Workload {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        text.parse().map(Self)
-    }
-}
-
-impl Workload {
-    /// See [`Model::draw`].
-    #[must_use]
-    pub fn draw(&self, rng: &mut Rng, id: u64) -> String {
-        self.0.draw(rng, id)
-    }
-
-    /// See [`Checker::property`].
-    #[must_use]
-    pub fn property<P: Protocol>(&self) -> Property<P> {
-        self.0.property()
-    }
-}
-
 /// Builds a history from the trace. Each call is treated as a separate process, identified by the call's id.
 #[derive(Clone)]
 struct Recorder {
@@ -238,14 +209,6 @@ impl Analysis {
     ///
     /// # Errors
     /// When there is an anomaly, or the checker has exceeded its limit. A history that only lacks reads passes.
-    pub fn verdict(&self, history: &History, is_set: bool) -> Result<(), String> {
-        Ok(self.conclusion(history, is_set)?)
-    }
-
-    /// Like [`Analysis::verdict`], with the facts as values.
-    ///
-    /// # Errors
-    /// When there is an anomaly, or the checker has exceeded its limit.
     pub fn conclusion(&self, history: &History, is_set: bool) -> Result<(), Complaint> {
         if let Some(anomaly) = self.anomalies.first() {
             let operations = anomaly.operations.iter().map(|&index| &history.operations[index]);

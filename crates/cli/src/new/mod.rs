@@ -11,18 +11,7 @@ use rumormill_fs::temporary;
 
 use crate::search_report::shell_word;
 use crate::{CommandResult, Context, Exit, Failure, Run, output};
-pub use source::Source;
-
-/// The settings of a new crate.
-#[derive(Clone, Debug)]
-pub struct Options {
-    /// The name of the crate, its protocol and its experiment.
-    pub name: String,
-    /// The parent folder of the new crate.
-    pub parent: PathBuf,
-    /// A checkout of Rumormill to depend on. Defaults to [`Source::of_this_program`].
-    pub checkout: Option<PathBuf>,
-}
+use source::Source;
 
 /// Why a crate could not be created. Nothing was written.
 #[derive(Debug, thiserror::Error)]
@@ -104,27 +93,29 @@ const EXPECTS_FAILURE: &str = r#"#[should_panic = "value.json"]"#;
 const SHOWS_FAILURE: &str = r#"#[ignore = "finds a bug: cargo test -- --ignored"]"#;
 
 /// Creates a crate atomically, and returns its folder.
-///
-/// # Errors
-/// When the name is invalid, or the folder exists or cannot be written.
-pub fn create(options: &Options) -> Result<PathBuf, NewError> {
-    let source = options.checkout.as_deref().map_or_else(Source::of_this_program, Source::checkout)?;
-    create_from(&source, &options.name, &options.parent)
-}
-
-/// Like [`create`], but takes the source of the Rumormill dependency explicitly.
-///
-/// # Errors
-/// Same as [`create`].
-pub fn create_from(source: &Source, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
+fn create_protocol(source: &Source, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
     instantiate(&TEMPLATE, &source.to_string(), name, parent)
 }
 
 fn create_tokio_service(source: &Source, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
-    let source = if let Source::Path(facade) = source { &Source::Path(facade.with_file_name("tokio")) } else { source };
-    instantiate(&TOKIO_TEMPLATE, &source.to_string(), name, parent)
+    // The service depends on `rumormill-tokio`, whose folder in a checkout is beside that of `rumormill`.
+    let dependency = match source {
+        Source::Path(facade) => Source::Path(facade.with_file_name("tokio")).to_string(),
+        other => other.to_string(),
+    };
+    instantiate(&TOKIO_TEMPLATE, &dependency, name, parent)
 }
 
+/// Replaces the placeholders in the path or the text of a template's file.
+fn fill_in(text: &str, name: &str, dependency: &str) -> String {
+    let text = text.replace("my_service::", "gossip::").replace(EXPECTS_FAILURE, SHOWS_FAILURE);
+    // In a Rust path, the name of a crate has underscores in place of dashes.
+    let rust_path = format!("{}::", name.replace('-', "_"));
+    let parts: Vec<String> = text.split("gossip::").map(|part| part.replace("gossip", name)).collect();
+    parts.join(&rust_path).replace("{{dependency}}", dependency)
+}
+
+/// Writes the files of `template` to the new folder `name` in `parent`, and returns that folder.
 fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
     if let Some(why) = name::validation_error(name) {
         return Err(NewError::Name { name: name.into(), why });
@@ -133,18 +124,12 @@ fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: 
     if folder.symlink_metadata().is_ok() {
         return Err(NewError::Exists { path: folder });
     }
-    let library = name.replace('-', "_");
     // Write to a sibling folder, so that the final rename is atomic.
     let staging = StagingDir(parent.join(format!(".{name}-{}", std::process::id())));
     let unwritable = |source| NewError::Write { path: folder.clone(), source };
     temporary::track(|| fs::create_dir_all(&staging.0).map(|()| &staging.0)).map_err(unwritable)?;
     for (path, text) in template {
-        let fill = |text: &str| {
-            let text = text.replace("my_service::", "gossip::").replace(EXPECTS_FAILURE, SHOWS_FAILURE);
-            let parts: Vec<String> = text.split("gossip::").map(|part| part.replace("gossip", name)).collect();
-            parts.join(&format!("{library}::")).replace("{{dependency}}", dependency)
-        };
-        write(&staging.0.join(fill(path)), &fill(text))?;
+        write(&staging.0.join(fill_in(path, name, dependency)), &fill_in(text, name, dependency))?;
     }
     temporary::publish(&staging.0, |staged| fs::rename(staged, &folder)).map_err(unwritable)?;
     Ok(folder)
@@ -205,7 +190,7 @@ impl Run for NewArgs {
             (None, Some(checkout)) => Source::checkout(checkout).map_err(Failure::input)?,
             (None, None) => Source::of_this_program().map_err(Failure::input)?,
         };
-        let create = if self.tokio { create_tokio_service } else { create_from };
+        let create = if self.tokio { create_tokio_service } else { create_protocol };
         let folder = create(&source, &self.name, &self.parent).map_err(Failure::input)?;
         print_next_steps(&folder, if self.tokio { &TOKIO_TEMPLATE } else { &TEMPLATE }, &self.name);
         if self.path.is_none() && matches!(source, Source::Path(_)) {
@@ -230,8 +215,11 @@ fn print_next_steps(folder: &Path, template: &[(&str, &str)], name: &str) {
 }
 
 fn write(path: &Path, text: &str) -> Result<(), NewError> {
-    let folder = path.parent().map_or(Ok(()), fs::create_dir_all);
-    folder.and_then(|()| fs::write(path, text)).map_err(|source| NewError::Write { path: path.into(), source })
+    let unwritable = |source| NewError::Write { path: path.into(), source };
+    if let Some(folder) = path.parent() {
+        fs::create_dir_all(folder).map_err(unwritable)?;
+    }
+    fs::write(path, text).map_err(unwritable)
 }
 
 /// A staging folder, removed on drop.
@@ -247,14 +235,14 @@ impl Drop for StagingDir {
 mod tests {
     use super::*;
 
-    fn options(parent: &Path, name: &str) -> Options {
-        Options { name: name.into(), parent: parent.into(), checkout: None }
+    fn create(parent: &Path, name: &str) -> Result<PathBuf, NewError> {
+        create_protocol(&Source::of_this_program()?, name, parent)
     }
 
     #[test]
     fn new_project_is_created_from_the_template_and_never_overwritten() {
         let parent = tempfile::tempdir().unwrap();
-        let folder = create(&options(parent.path(), "mine")).unwrap();
+        let folder = create(parent.path(), "mine").unwrap();
         assert!(fs::read_to_string(folder.join("experiments/mine.star")).unwrap().contains("name = \"mine\""));
         let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap();
         assert!(manifest.contains("crates/rumormill\", default-features = false }"), "{manifest}");
@@ -262,7 +250,7 @@ mod tests {
             let text = fs::read_to_string(folder.join(path.replace("gossip", "mine"))).unwrap();
             assert!(!text.contains("{{") && !text.contains("gossip"), "{path} has an unfilled placeholder");
         }
-        assert!(matches!(create(&options(parent.path(), "mine")), Err(NewError::Exists { .. })));
+        assert!(matches!(create(parent.path(), "mine"), Err(NewError::Exists { .. })));
         assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 1, "the staging folder was left behind");
     }
 
@@ -281,14 +269,12 @@ mod tests {
     #[test]
     fn failed_project_creation_leaves_no_files_behind() {
         let parent = tempfile::tempdir().unwrap();
-        assert!(matches!(create(&options(parent.path(), "no good")), Err(NewError::Name { .. })));
-        let checkout = Some(parent.path().to_path_buf());
-        let wrong = Options { checkout, ..options(parent.path(), "mine") };
-        assert!(matches!(create(&wrong), Err(NewError::Checkout { .. })));
+        assert!(matches!(create(parent.path(), "no good"), Err(NewError::Name { .. })));
+        assert!(matches!(Source::checkout(parent.path()), Err(NewError::Checkout { .. })));
         assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 0);
         // A file in place of the parent folder makes the write fail even for root.
         let file = parent.path().join("file");
         fs::write(&file, "").unwrap();
-        assert!(matches!(create(&options(&file, "mine")), Err(NewError::Write { .. })));
+        assert!(matches!(create(&file, "mine"), Err(NewError::Write { .. })));
     }
 }

@@ -3,7 +3,7 @@
 use rumormill_compose::Options;
 use serde_json::json;
 
-use crate::{filled, folder_with, read_with, service};
+use crate::{filled, filled_with, folder_with, read_with, service};
 
 const FILE: &str = r#"
 x-common: &common {ANCHORED_TOKEN: hush-anchored}
@@ -78,18 +78,20 @@ fn a_literal_is_found_again_after_edits_and_named_when_it_is_gone() {
     std::fs::remove_file(&file).unwrap();
     let error = filled(hosts.clone(), folder.path(), &crate::variable).unwrap_err();
     assert!(error.contains("the secret A_DB_PASSWORD is stored only by its name"), "{error}");
-    let given = |name: &str| (name == "A_DB_PASSWORD").then(|| "hush-three".into());
+    let given = |name: &str| if name == "A_DB_PASSWORD" { Some("hush-three".into()) } else { None };
     assert_eq!(filled(hosts, folder.path(), &given).unwrap()[0]["environment"]["DB_PASSWORD"], "hush-three");
 }
 
 #[test]
 fn a_test_command_keeps_its_form_without_its_secret() {
     let text = service("command: [a]");
-    let hosts =
-        read_with(&[("compose.yaml", &text)], json!({"test_commands": ["a: /tests --token=hush"]})).unwrap().hosts;
+    let options = json!({"test_commands": ["a: /tests --token=hush"]});
+    let hosts = read_with(&[("compose.yaml", &text)], options.clone()).unwrap().hosts;
     assert_eq!(hosts[0]["test"], json!(["/tests", "--token={secret:TEST_COMMAND_TOKEN}"]));
+    assert!(filled(hosts.clone(), "/nowhere".as_ref(), &crate::variable).is_err());
+    let given = serde_json::from_value::<Options>(options).unwrap().secrets();
     assert_eq!(
-        filled(hosts, "/nowhere".as_ref(), &crate::variable).unwrap()[0]["test"],
+        filled_with(hosts, "/nowhere".as_ref(), &crate::variable, &given).unwrap()[0]["test"],
         json!(["/tests", "--token=hush"])
     );
 }
@@ -121,4 +123,12 @@ fn a_value_that_looks_like_a_credential_can_still_be_a_path_or_a_number() {
     let hosts = read_with(&files, json!({})).unwrap().hosts;
     assert_eq!((hosts.len(), &hosts[0]["mounts"][0]["source"]), (2, &json!("postgres")));
     assert_eq!(hosts[0]["environment"]["P"], "{secret:DB_PASSWORD@.env}");
+}
+
+#[test]
+fn a_comment_in_another_encoding_does_not_hide_a_credential() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("app.conf");
+    std::fs::write(&path, b"# Caf\xe9\npassword = x7Kq92mfLw0p\n").unwrap();
+    assert!(rumormill_compose::Secrets::default().are_in_file(&path, true));
 }

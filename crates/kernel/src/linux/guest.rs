@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use rumormill_core::facts::Site;
+use rumormill_core::facts::{Site, Symptom};
 use rumormill_core::plan::Strike;
 
 use super::{Pid, Tid};
@@ -40,12 +40,7 @@ pub trait Guest {
     fn fault_point(&mut self, name: &str) -> bool;
 
     /// Returns what strikes at a watched site, to which a thread has come.
-    fn visit(&mut self, site: &Site) -> Option<Strike> {
-        self.visit_site(site.name())
-    }
-
-    /// Like [`Guest::visit`], for a guest that knows sites by their names.
-    fn visit_site(&mut self, _site: &str) -> Option<Strike> {
+    fn visit(&mut self, _site: &Site) -> Option<Strike> {
         None
     }
 
@@ -309,8 +304,8 @@ impl Call {
 /// Why a program cannot go on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Stop {
-    /// It has failed in this way.
-    Failed(String),
+    /// It has failed with this symptom. The text continues a sentence that begins with its host's name.
+    Failed(Box<Symptom>, String),
     /// It has tried this operation, which is not simulated.
     Unsupported(String),
 }

@@ -5,13 +5,12 @@ use std::sync::atomic::Ordering;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::Outcome;
-use rumormill_core::property::label;
-use rumormill_sim::testing::Summary;
+use rumormill_experiment::{Experiment, Values};
+use rumormill_run::{Failure, RunRequest, SearchRequest, Size, Step, Table, Workbench, legend};
+use rumormill_search::testing::Summary;
 use serde_json::{Value, json};
 
 use super::Job;
-use rumormill_experiment::{Experiment, Values};
-use rumormill_run::{Effort, Failure, Order, Search, Size, Step, Table, Workbench, legend};
 
 pub(crate) const SEEDS_MAX: u64 = 10_000;
 
@@ -69,21 +68,31 @@ impl ExploreJob {
     ///
     /// # Errors
     /// Fails if the exploration cannot run, is inconclusive or detects nondeterminism.
-    pub(crate) fn run(&self, job: &Job, workbench: &Workbench, order: &Order, dirs: &OutputDirs) -> Result<(), String> {
+    pub(crate) fn run(
+        &self,
+        job: &Job,
+        workbench: &Workbench,
+        run_request: &RunRequest,
+        dirs: &OutputDirs,
+    ) -> Result<(), String> {
         let seeds = self.seeds.0..=self.seeds.1;
-        let compose_file = workbench.gallery.find(&order.experiment).ok().filter(Experiment::is_compose_file);
+        let compose_file = workbench.gallery.find(&run_request.experiment).ok().filter(Experiment::is_compose_file);
         // Seeds of whole services take long, and would hold back a table that already shows a failure.
         let all = compose_file.is_none();
-        let search = Search { seeds, threads: super::threads(), folder: &dirs.experiments, all };
+        let request = SearchRequest {
+            threads: super::threads(),
+            failures: dirs.experiments.clone(),
+            keep_going: all,
+            is_guided: !all,
+            ..SearchRequest::new(run_request.clone(), seeds)
+        };
         // The page has a square for each seed, and follows the shrinking of the first failure.
-        let mut effort = Effort::default();
-        effort.is_guided = !all;
         let first_failure = std::sync::OnceLock::new();
-        let show = |step| match step {
+        let show = |step: Step<'_>| match step {
             Step::Shrinking { seed, .. } if *first_failure.get_or_init(|| seed) != seed => {}
             step => self.on_step(step),
         };
-        let found = workbench.search(order, &search, effort, show, job.cancel());
+        let found = workbench.search(&request, show, job.cancel());
         let found = found.map_err(|problems| problems.to_string())?;
         self.lock().table = found.table.zip(compose_file).map(|(table, experiment)| table_json(&table, &experiment));
         self.lock().basis = found.basis;
@@ -104,7 +113,7 @@ impl ExploreJob {
         found.nondeterminism.map_or(Ok(()), |found| Err(format!("seed {}: {}", found.seed, found.text)))
     }
 
-    fn on_step(&self, step: Step) {
+    fn on_step(&self, step: Step<'_>) {
         let status = &mut *self.lock();
         match step {
             Step::Tried { seed, outcome } => {
@@ -124,15 +133,15 @@ impl ExploreJob {
 
     /// Records the shrunk run, so that the web UI can open it at the violating event.
     fn record_failure(&self, job: &Job, workbench: &Workbench, failure: &Failure, dirs: &OutputDirs) {
-        let order = Order {
+        let run_request = RunRequest {
             seed: failure.seed,
             record: Some(dirs.runs.clone()),
-            ..Order::new(failure.file.display().to_string())
+            ..RunRequest::new(failure.file.display().to_string())
         };
-        let file = workbench.resolve(order).ok().and_then(|resolved| workbench.wait_for(resolved, job.cancel()));
+        let file = workbench.resolve(run_request).ok().and_then(|resolved| workbench.wait_for(resolved, job.cancel()));
         let violation = file.as_ref().and_then(|file| file.violations.first());
         let text = match (violation, failure.outcome) {
-            (Some(violation), _) => format!("{}: {}", label(&violation.property), violation.text),
+            (Some(violation), _) => format!("{}: {}", violation.property, violation.text),
             (None, Outcome::TimeLimit) => {
                 let why = failure.error.as_deref().unwrap_or("not every target was met");
                 format!("the time limit was reached: {why}")

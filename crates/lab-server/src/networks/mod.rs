@@ -3,7 +3,6 @@
 //! The lab has no built-in network types. Its caller supplies a [`Networks`] implementation, which turns an address and
 //! a key into a network to listen to.
 
-mod deprecated;
 mod live_run;
 
 use std::fmt;
@@ -14,13 +13,12 @@ use serde::{Deserialize, Deserializer};
 
 use rumormill_experiment::Problems;
 
-pub use deprecated::*;
 pub(crate) use live_run::join;
 pub use live_run::{JoinError, NetworkSink};
 
 /// Resolves a user's join request to an external network.
 pub trait Networks: Send + Sync {
-    /// Parses a network's address and key. Nothing connects until the lab [listens](Network::hear).
+    /// Parses a network's address and key. Nothing connects until the lab [listens](Network::listen).
     ///
     /// # Errors
     /// Returns all validation errors, each with the name of the offending field.
@@ -33,8 +31,7 @@ pub trait Network: Send {
     fn about(&self) -> NetworkInfo;
 
     /// Listens to the network and sends its events to `sink`, until the future is dropped.
-    #[doc(alias = "listen")]
-    fn hear(self: Box<Self>, sink: NetworkSink) -> ListenFuture;
+    fn listen(self: Box<Self>, sink: NetworkSink) -> ListenFuture;
 }
 
 /// The default size limit of a network's recording, in bytes.
@@ -66,8 +63,8 @@ pub struct JoinRequest {
     #[doc(alias = "address")]
     pub place: Secret,
     /// The snoop mode, which selects the debug event streams to listen to.
-    #[doc(alias = "mode")]
     #[serde(default)]
+    #[doc(alias = "mode")]
     pub hears: SnoopMode,
     /// The network's key.
     pub key: Secret,

@@ -20,7 +20,7 @@ use super::network::{Admission, Network, Owner, Packet};
 use super::node::Node;
 use super::services::Services;
 use super::witness::{self, Failures};
-use super::{Options, Report, Results, Step, Workload, kafka, workloads};
+use super::{Options, Report, Step, Workload, kafka, workloads};
 use crate::Invocation;
 use crate::emitter::Emitter;
 use crate::process::ready;
@@ -72,24 +72,11 @@ struct Test<'a> {
     is_interrupted: &'a dyn Fn() -> bool,
 }
 
-/// Like [`run_with_report`], but returns only the results.
-///
-/// # Errors
-/// When a node cannot be started.
-pub fn run(
-    options: &Options,
-    logs: &Path,
-    sink: &mut dyn Sink,
-    is_interrupted: &dyn Fn() -> bool,
-) -> Result<Results, String> {
-    run_with_report(options, logs, sink, is_interrupted).map(|report| report.results)
-}
-
 /// Runs a test. The nodes' standard error goes to `logs/NODE.log`.
 ///
 /// # Errors
 /// When a node cannot be started.
-pub fn run_with_report(
+pub fn run(
     options: &Options,
     logs: &Path,
     sink: &mut dyn Sink,
@@ -233,7 +220,7 @@ impl Test<'_> {
         self.setups[index] = Some(kind);
         body["type"] = kind.into();
         // Ignore send errors: the request will time out.
-        _ = self.network.send(client, index, body.to_string());
+        _ = self.network.send(None, client, index, body.to_string());
     }
 
     fn await_setup(&mut self) -> Result<(), Abort> {
@@ -385,7 +372,7 @@ impl Test<'_> {
             return Ok(());
         };
         reply["in_reply_to"] = json!(body.get("msg_id"));
-        self.network.send(packet.to, packet.from, reply.to_string())
+        self.network.send(None, packet.to, packet.from, reply.to_string())
     }
 
     fn continue_setup(&mut self, index: usize, client: usize, reply: &Datum) -> Result<(), String> {

@@ -5,7 +5,6 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use rumormill_core::secrets;
 use rumormill_experiment::{ComposeOptions, Experiment, Problem, Problems, ProgramKind, Values};
 use rumormill_programs::python::{self, Interpreter};
 use serde::{Deserialize, Serialize};
@@ -14,7 +13,7 @@ use super::bundle::{self, Bundle};
 use super::containers::Containers;
 use super::images::Images;
 use super::problem;
-use crate::{Mode, Order, Sweep, Workbench};
+use crate::{Mode, RunRequest, Sweep, Workbench};
 
 /// The maximum number of shards, chosen to fit Slurm's default job array limit.
 pub const SHARDS_MAX: u32 = 1_000;
@@ -25,7 +24,7 @@ pub const SHARDS_MAX: u32 = 1_000;
 pub enum Work {
     /// A search over seeds. Each shard runs a contiguous range of them.
     Explore {
-        /// See [`Effort::is_guided`](crate::Effort::is_guided).
+        /// See [`SearchRequest::is_guided`](crate::SearchRequest::is_guided).
         is_guided: bool,
         /// Whether the search continues after a failure.
         all: bool,
@@ -70,7 +69,7 @@ pub struct Job {
 
 /// Returns this machine's Python interpreter, if the experiment's protocol is written in Python.
 pub(crate) fn interpreter_of(experiment: &Experiment) -> Option<Interpreter> {
-    experiment.program().filter(|program| program.kind == ProgramKind::Python).and_then(|_| Interpreter::current())
+    if experiment.program()?.kind == ProgramKind::Python { Interpreter::current() } else { None }
 }
 
 impl Workbench {
@@ -78,12 +77,12 @@ impl Workbench {
     ///
     /// # Errors
     /// When the request is invalid, by the same rules as for a local run.
-    pub fn job(&self, order: &Order, seeds: RangeInclusive<u64>, work: Work) -> Result<Job, Problems> {
-        let experiment = self.gallery.find(&order.experiment)?;
-        let Order { values, mode, check, time_limit, peers_per_process, .. } = order.clone();
+    pub fn job(&self, run_request: &RunRequest, seeds: RangeInclusive<u64>, work: Work) -> Result<Job, Problems> {
+        let experiment = self.gallery.find(&run_request.experiment)?;
+        let RunRequest { values, mode, check, time_limit, peers_per_process, .. } = run_request.clone();
         let mut job = Job {
             build: rumormill_net::cluster::build().map_err(problem)?.into(),
-            experiment: order.experiment.clone(),
+            experiment: run_request.experiment.clone(),
             file: bundle::file_of(&experiment),
             fingerprint: String::new(),
             python: interpreter_of(&experiment),
@@ -99,51 +98,57 @@ impl Workbench {
             work,
             shards: 1,
         };
-        match job.sweep(order.clone()) {
+        match job.sweep(run_request.clone()) {
             Some(sweep) => drop(self.check_sweep(&sweep)?),
-            None => drop(self.prepare_search(order, *job.seeds.start())?),
+            None => drop(self.prepare_search(&job.search_request(run_request.clone()))?),
         }
         job.images = Containers::of(&experiment).map_err(problem)?.images;
         job.fingerprint = job.fingerprint_of(&experiment)?;
         Ok(job)
     }
 
-    /// Returns a workbench that reads a Compose file as the job's submitter did.
-    pub(super) fn for_job(&self, job: &Job) -> Self {
-        Self { gallery: self.gallery.clone().with_compose_options(job.compose.clone()), ..self.clone() }
+    /// Returns a workbench that reads a Compose file as the job's submitter did, and has the job's secrets.
+    #[must_use]
+    pub fn for_job(&self, job: &Job) -> Self {
+        let workbench = self.clone().with_compose_options(job.compose.clone());
+        Self { registry: workbench.registry.with_secrets(job.secrets.clone()), ..workbench }
     }
 
     /// Builds the job's run request for this machine. Uses the first experiment that matches the job's fingerprint,
     /// trying the name that the user gave, then the original path, then the unpacked bundle `copy`.
-    pub(super) fn order_of(&self, job: &Job, copy: Option<&Path>, may_use_original: bool) -> Result<Order, Problems> {
+    pub(super) fn order_of(
+        &self,
+        job: &Job,
+        copy: Option<&Path>,
+        may_use_original: bool,
+    ) -> Result<RunRequest, Problems> {
         let ours = rumormill_net::cluster::build().map_err(problem)?;
         if job.build != ours {
             let message = format!("the job is of a different build ({}) than this program ({ours})", job.build);
             return Err(Problem::new(message).next("use one executable for all shards and for the merge").into());
         }
-        job.secrets.iter().for_each(|(reference, value)| secrets::remember(reference, value));
-        let text = |path: PathBuf| path.to_string_lossy().into_owned();
-        let originals = [Some(job.experiment.clone()), job.file.clone().map(text)].into_iter().flatten();
-        let shipped = job.file.as_ref().map(|file| bundle::source_file(file, &job.images));
-        let copy = copy.zip(shipped).map(|(root, file)| text(bundle::unpacked_path(root, &file)));
-        let mut names = originals.filter(|_| may_use_original || copy.is_none()).chain(copy.clone());
         let gallery = self.for_job(job).gallery;
-        let matches_fingerprint = |name: &String| {
-            gallery.find(name).is_ok_and(|found| job.fingerprint_of(&found).is_ok_and(|it| it == job.fingerprint))
-        };
-        let changed = || {
-            let message = format!("the experiment {} is missing, or has changed since the job began", job.experiment);
-            Problem::new(message).next("restore it and the files that it names")
-        };
-        Ok(job.order(names.find(matches_fingerprint).ok_or_else(changed)?))
+        for name in job.experiment_names(copy, may_use_original) {
+            if let Ok(experiment) = gallery.find(&name)
+                && job.fingerprint_of(&experiment).is_ok_and(|fingerprint| fingerprint == job.fingerprint)
+            {
+                return Ok(job.run_request(name));
+            }
+        }
+        let message = format!("the experiment {} is missing, or has changed since the job began", job.experiment);
+        Err(Problem::new(message).next("restore it and the files that it names").into())
     }
 
+    /// Returns the job as it is sent to other hosts, with its secrets, and the files that go with it.
     pub(super) fn bundle_of(&self, job: &Job, copy: Option<&Path>) -> Result<(Job, Bundle), Problems> {
-        let experiment = self.for_job(job).gallery.find(&self.order_of(job, copy, true)?.experiment)?;
+        let workbench = self.for_job(job);
+        let experiment = workbench.gallery.find(&self.order_of(job, copy, true)?.experiment)?;
         let bundle = Bundle::of(&experiment, &job.all_values(&experiment)).map_err(problem)?;
         let mut secrets = BTreeMap::new();
         if let Some(program) = experiment.program() {
-            let (_, found) = program.arguments_with_secrets(&program.folder, &BTreeMap::new()).map_err(Problem::new)?;
+            let given = &workbench.registry.given_secrets;
+            let (_, found, _) =
+                program.arguments_with_secrets(&program.folder, &BTreeMap::new(), given).map_err(Problem::new)?;
             secrets.extend(found.values.into_iter().map(|(reference, secret)| (reference, secret.value)));
         }
         Ok((Job { file: bundle::file_of(&experiment), secrets, ..job.clone() }, bundle))
@@ -153,6 +158,21 @@ impl Workbench {
 impl Job {
     pub(super) fn without_secrets(&self) -> Self {
         Self { secrets: BTreeMap::new(), ..self.clone() }
+    }
+
+    /// Returns the names under which this machine may have the job's experiment, in the order in which they are tried.
+    fn experiment_names(&self, copy: Option<&Path>, may_use_original: bool) -> Vec<String> {
+        let Some(file) = &self.file else { return vec![self.experiment.clone()] };
+        let mut names = Vec::new();
+        if may_use_original || copy.is_none() {
+            names.push(self.experiment.clone());
+            names.push(file.to_string_lossy().into_owned());
+        }
+        if let Some(root) = copy {
+            let shipped = bundle::source_file(file, &self.images);
+            names.push(bundle::unpacked_path(root, &shipped).to_string_lossy().into_owned());
+        }
+        names
     }
 
     /// Splits the job into `shards` shards, some of which may be empty.
@@ -189,10 +209,15 @@ impl Job {
 
     /// Returns the seeds of a search's shard (1-based), or `None` if the shard is empty.
     pub(super) fn seeds_of(&self, shard: u32) -> Option<RangeInclusive<u64>> {
-        let (first, count) = (u128::from(*self.seeds.start()), u128::from(self.seeds.end() - self.seeds.start()) + 1);
-        let [start, end] =
-            [shard - 1, shard].map(|shard| first + (count * u128::from(shard)).div_ceil(self.shards.into()));
-        (start < end).then(|| start as u64..=(end - 1) as u64)
+        let start = self.first_seed_after(shard - 1);
+        let end = self.first_seed_after(shard);
+        if start < end { Some(start as u64..=(end - 1) as u64) } else { None }
+    }
+
+    /// Returns the first seed that follows those of the first `shards` shards. After the last, that may exceed `u64`.
+    fn first_seed_after(&self, shards: u32) -> u128 {
+        let count = u128::from(self.seeds.end() - self.seeds.start()) + 1;
+        u128::from(*self.seeds.start()) + (count * u128::from(shards)).div_ceil(self.shards.into())
     }
 
     /// Selects the job's Python version for this process, because the same seed can behave differently across versions.
@@ -204,22 +229,26 @@ impl Job {
         Ok(())
     }
 
-    pub(super) fn order(&self, experiment: String) -> Order {
+    pub(super) fn run_request(&self, experiment: String) -> RunRequest {
         let Self { values, mode, check, time_limit, peers_per_process, .. } = self.clone();
-        Order { values, mode, check, time_limit, peers_per_process, ..Order::new(experiment) }
+        RunRequest { values, mode, check, time_limit, peers_per_process, ..RunRequest::new(experiment) }
     }
 
-    pub(super) fn sweep(&self, order: Order) -> Option<Sweep> {
+    pub(super) fn sweep(&self, run_request: RunRequest) -> Option<Sweep> {
         let Work::Sweep { parameter, points } = self.work.clone() else { return None };
-        Some(Sweep { order, parameter, points, seeds: self.seeds.clone() })
+        Some(Sweep { run_request, parameter, points, seeds: self.seeds.clone() })
     }
 
     /// Returns every combination of parameter values that the job runs.
     fn all_values(&self, experiment: &Experiment) -> Vec<Values> {
         let Work::Sweep { parameter, points } = &self.work else { return experiment.variants(&self.values) };
-        let with =
-            |point: &serde_json::Value| self.values.clone().into_iter().chain([(parameter.clone(), point.clone())]);
-        points.iter().map(|point| with(point).collect()).collect()
+        let mut all = Vec::new();
+        for point in points {
+            let mut values = self.values.clone();
+            values.insert(parameter.clone(), point.clone());
+            all.push(values);
+        }
+        all
     }
 
     fn fingerprint_of(&self, experiment: &Experiment) -> Result<String, Problems> {

@@ -20,12 +20,13 @@ use rumormill_core::chart::Chart;
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::plan::{Fault, Plan};
 use rumormill_core::property::Property;
+use rumormill_core::secrets::Masks;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Protocol, Wire};
 use rumormill_experiment::Program;
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::inquiry::{Answer, Inquiry};
-use rumormill_sim::search::{Assessment, Subject};
+use rumormill_search::{Assessment, Subject};
 use rumormill_sim::{Checks, Report, Settings, SettingsError, Simulate, Simulation, Status};
 use serde::Serialize;
 
@@ -38,8 +39,6 @@ use crate::rewind::{Rewind, Rewinder, rerunning};
 pub use checks::{Checked, PropertyLine};
 pub(crate) use program::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};
 
-type ShowTable = dyn Fn(&crate::Table) + Send + Sync;
-
 /// The available protocols, by name.
 #[derive(Clone, Default)]
 pub struct Registry {
@@ -48,17 +47,15 @@ pub struct Registry {
     programs: Arc<Mutex<BTreeMap<String, Program>>>,
     /// The callback for warnings from external programs.
     warn: Option<fn(&str)>,
-    /// Those that each program had when it was last loaded.
+    /// The warnings that each program had when it was last loaded.
     warnings: Arc<Mutex<BTreeMap<String, Vec<String>>>>,
     /// The callback for what a long search has to say before its end.
     pub(crate) note: Option<fn(&str)>,
     snapshot_memory: Option<u64>,
-    /// The sync or the lock that all servers lack.
+    /// The `fsync` or file lock that the kernel of every server ignores, in a mutation test.
     mutant: Option<String>,
-    /// The folder in which searches keep their corpus.
-    pub(crate) corpus: Option<std::path::PathBuf>,
-    /// Is shown the table of a search as soon as that is done.
-    pub(crate) show_table: Option<Arc<ShowTable>>,
+    /// The values of the secrets that the command line or the job of a cluster has brought, by their references.
+    pub(crate) given_secrets: BTreeMap<String, String>,
     /// The cluster on which real processes run, if not on this machine.
     pub(crate) cluster: Option<Arc<crate::cluster::Cluster>>,
 }
@@ -78,7 +75,11 @@ impl Registry {
     /// Returns a registry with the [`Protocols`] of every linked-in system.
     #[must_use]
     pub fn new() -> Self {
-        inventory::iter::<Protocols>().fold(Self::empty(), |registry, protocols| (protocols.0)(registry))
+        let mut registry = Self::empty();
+        for Protocols(register) in inventory::iter::<Protocols>() {
+            registry = register(registry);
+        }
+        registry
     }
 
     /// Registers a protocol under the name that experiments use for it, replacing any protocol of that name. The
@@ -149,10 +150,13 @@ impl Registry {
     pub fn peer(&self) -> Result<(), PeerProcessError> {
         let assignment = Assignment::read(std::io::stdin().lock())?;
         if let Some(program) = program::of_assignment(&assignment) {
-            return Ok(program::load(program, None, None).map_err(PeerProcessError::Program)?.peer(assignment)?);
+            let protocol =
+                program::load(program, self).map_err(|error| PeerProcessError::Program(error.to_string()))?;
+            return Ok(protocol.peer(assignment)?);
         }
-        let protocol = self.get(&assignment.protocol);
-        let protocol = protocol.ok_or_else(|| PeerProcessError::Protocol { name: assignment.protocol.clone() })?;
+        let Some(protocol) = self.get(&assignment.protocol) else {
+            return Err(PeerProcessError::Protocol { name: assignment.protocol });
+        };
         Ok(protocol.peer(assignment)?)
     }
 
@@ -189,7 +193,7 @@ pub trait Runnable: Send + Sync {
 
     /// Returns the code that its programs have reached in the searches so far.
     #[doc(hidden)]
-    fn code_reached(&self) -> rumormill_sim::search::CodeReached {
+    fn code_reached(&self) -> rumormill_sim::subject::code::CodeReached {
         Default::default()
     }
 
@@ -198,7 +202,7 @@ pub trait Runnable: Send + Sync {
         Vec::new()
     }
 
-    /// Names the one that its servers lack, if they are a mutant.
+    /// Names the sync or lock that its servers lack, if they are a mutant.
     fn mutant(&self) -> Option<String> {
         None
     }
@@ -234,7 +238,7 @@ pub trait Runnable: Send + Sync {
     /// Answers a question about a host of the run with these settings, which `checks` these properties.
     ///
     /// # Errors
-    /// When the peers are no whole programs, or the question has no answer.
+    /// When the peers are not whole programs, or the question has no answer.
     fn inquire(&self, settings: Settings, checks: &[String], inquiry: Inquiry) -> Result<Answer, String> {
         let _ = (settings, checks, inquiry);
         Err("only servers(..) and Maelstrom nodes can be debugged like this; open other runs in the lab".into())
@@ -272,6 +276,9 @@ pub trait Runnable: Send + Sync {
     /// # Errors
     /// When the parameters or settings are invalid.
     fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError>;
+
+    /// Returns the masks for the secrets that its programs get.
+    fn masks(&self) -> Masks;
 
     /// Decodes a message and formats it for display.
     fn decode(&self, bytes: &[u8]) -> Option<String>;
@@ -321,14 +328,7 @@ pub trait Runnable: Send + Sync {
     }
 
     /// Creates a checker for the trace properties among `names`.
-    fn trace_checker(&self, names: &[String]) -> TraceChecker {
-        #[expect(deprecated, reason = "existing implementations provide only the former name")]
-        self.judge(names)
-    }
-
-    /// The former name of [`Runnable::trace_checker`]. Implementations still provide this method.
-    #[deprecated(note = "renamed to `trace_checker`")]
-    fn judge(&self, names: &[String]) -> TraceChecker;
+    fn trace_checker(&self, names: &[String]) -> TraceChecker;
 
     /// Runs the assigned peers in this process until they stop.
     ///
@@ -382,6 +382,7 @@ pub enum SimulateError {
 
 type NewRewinder = fn(Settings) -> Result<Box<dyn Rewind>, SimulateError>;
 
+/// A protocol that is a linked-in Rust type.
 struct Entry<P: Simulate> {
     name: &'static str,
     /// Creates an unrecorded, unchecked simulation on either the type-erased or the monomorphized engine.
@@ -400,7 +401,7 @@ impl<P: Simulate> Entry<P> {
             unrecorded: Simulation::new,
             recorded: Simulation::recorded,
             state_bytes: boxed_bytes(size_of::<P>()),
-            rewinder: |settings| rerunning::<P>(P::config, settings),
+            rewinder: |settings| rerunning::<P>(P::config, settings, Masks::NONE),
             with_snapshots: |subject| subject,
         }
     }
@@ -505,7 +506,7 @@ impl<P: Simulate> Runnable for Entry<P> {
         Some((self.with_snapshots)(Subject::new::<P>(chosen(names))).sampling(&RUNTIME_PROPERTIES))
     }
 
-    fn judge(&self, names: &[String]) -> TraceChecker {
+    fn trace_checker(&self, names: &[String]) -> TraceChecker {
         TraceChecker::new(&chosen::<P>(names))
     }
 
@@ -517,12 +518,16 @@ impl<P: Simulate> Runnable for Entry<P> {
         (self.rewinder)(Settings { community: self.name, parameters: parameters.clone(), ..settings })
     }
 
+    fn masks(&self) -> Masks {
+        Masks::NONE
+    }
+
     fn decode(&self, bytes: &[u8]) -> Option<String> {
         P::Message::decode(bytes).ok().map(|message| format!("{message:#?}"))
     }
 
     fn peer(&self, assignment: Assignment) -> Result<(), PeerError> {
-        rumormill_net::peer_main::<P>(assignment)
+        rumormill_net::peer_main::<P>(assignment, P::config)
     }
 }
 

@@ -5,7 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use rumormill_core::plan::words::span;
-use rumormill_core::property::labels;
+use rumormill_core::property::listed;
 use serde::{Deserialize, Serialize};
 
 /// The maximum number of distinct operation kinds. Further kinds count as `other`.
@@ -146,7 +146,7 @@ impl Activity {
         if self.sampled.is_empty() {
             return None;
         }
-        let names = labels(&Vec::from_iter(self.sampled.iter().map(String::as_str)));
+        let names = listed(&Vec::from_iter(self.sampled.iter().map(String::as_str)));
         Some(format!("{names} after every step (sampled above {} peers)", crate::EXACT_PEERS))
     }
 
@@ -155,7 +155,8 @@ impl Activity {
         self.operations.entry(if has_room { kind } else { "other" }.into()).or_default()
     }
 
-    pub(crate) fn add(&mut self, other: &Self) {
+    /// Adds the virtual time, the counts and the names of `other`.
+    pub fn add(&mut self, other: &Self) {
         self.virtual_time = self.virtual_time.saturating_add(other.virtual_time);
         self.handlers.start += other.handlers.start;
         self.handlers.message += other.handlers.message;

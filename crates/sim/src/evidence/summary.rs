@@ -2,14 +2,13 @@
 
 use std::fmt;
 
-use rumormill_core::property::labels;
+use rumormill_core::property::listed;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::Activity;
 
 /// Totals over the runs of a search. Messages, crashes and faults are counted for the seeds that passed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Summary {
     /// Seeds that passed.
     pub seeds: u64,
@@ -66,7 +65,7 @@ impl Summary {
     pub fn exercised(&self) -> String {
         let mut text = String::new();
         if !self.vacuous.is_empty() {
-            text += &format!("not checked, for lack of evidence: {}\n", labels(&self.vacuous));
+            text += &format!("not checked, for lack of evidence: {}\n", listed(&self.vacuous));
         }
         if self.abandoned > 0 {
             text += &format!("not checked, for having too many events: {} branches\n", self.abandoned);
@@ -91,13 +90,14 @@ impl Summary {
     }
 
     /// Returns the counters that are summed across runs.
-    pub(crate) fn totals(&mut self) -> [&mut u64; 9] {
+    pub fn totals(&mut self) -> [&mut u64; 9] {
         let Self { seeds, branches, events, sent, dropped, crashes, faults_planned, faults_applied, abandoned, .. } =
             self;
         [seeds, branches, events, sent, dropped, crashes, faults_planned, faults_applied, abandoned]
     }
 
-    pub(crate) fn add(&mut self, other: &mut Self) {
+    /// Adds the [totals](Self::totals) and the activity of `other`, which stays unchanged.
+    pub fn add(&mut self, other: &mut Self) {
         self.totals().into_iter().zip(other.totals()).for_each(|(sum, count)| *sum += *count);
         self.activity.add(&other.activity);
     }
@@ -111,7 +111,7 @@ impl fmt::Display for Summary {
             f,
             "{seeds} seeds{branches} passed: {dropped} of {sent} messages dropped, {crashes} crashes, \
              {faults_applied} of {faults_planned} planned faults applied; properties checked: {}\n{}",
-            labels(properties),
+            listed(properties),
             self.exercised()
         )?;
         if let Some(races) = self.hidden_races {

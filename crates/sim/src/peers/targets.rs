@@ -10,7 +10,7 @@ use crate::digest::hash_bytes;
 
 /// The targets of a shard's peers. There are few, so lookup is linear.
 #[derive(Clone)]
-pub(crate) struct Targets {
+pub struct Targets {
     peers: usize,
     all: Vec<Target>,
 }
@@ -37,7 +37,8 @@ pub(crate) enum TargetState {
 }
 
 impl Targets {
-    pub(crate) fn new(peers: u32) -> Self {
+    /// Creates an empty set of targets for a shard with this number of peers.
+    pub fn new(peers: u32) -> Self {
         Self { peers: peers as usize, all: Vec::new() }
     }
 

@@ -19,10 +19,13 @@ use crate::recording::{Kinds, Recording};
 const END_DELAY: u64 = 250_000_000;
 
 /// The time, peer and cause of an activation.
-pub(crate) struct Trigger<C> {
-    pub(crate) time: u64,
-    pub(crate) index: usize,
-    pub(crate) cause: C,
+pub struct Trigger<C> {
+    /// The virtual time, in nanoseconds.
+    pub time: u64,
+    /// The peer's 0-based index within its shard.
+    pub index: usize,
+    /// The trace event that caused the activation.
+    pub cause: C,
 }
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
@@ -202,8 +205,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.cells[index].meta.set(HELD, !idle);
     }
 
+    /// Counts and records the delivery of a message from peer `from`, and calls the receiver's `on_message`.
     #[inline]
-    pub(crate) fn deliver(&mut self, trigger: Trigger<CauseOf<P, F>>, from: u32, message: P::Message) {
+    pub fn deliver(&mut self, trigger: Trigger<CauseOf<P, F>>, from: u32, message: P::Message) {
         self.tally.messages.delivered += 1;
         self.notify(&trigger, Hook::Message(from, &message));
         let trigger = self.record_delivery(trigger, from, &message);
@@ -212,8 +216,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.activate(trigger, Entry::Message, input, |state, cx| state.on_message(cx, sender, message));
     }
 
+    /// Records that a timer has fired, and calls the peer's `on_timer`.
     #[inline]
-    pub(crate) fn fire(&mut self, trigger: Trigger<CauseOf<P, F>>, timer: F::Timer) {
+    pub fn fire(&mut self, trigger: Trigger<CauseOf<P, F>>, timer: F::Timer) {
         self.notify(&trigger, Hook::Timer(timer.value()));
         let trigger = self.record_timer(trigger, timer.value());
         self.activate(trigger, Entry::Timer, (0, ""), |state, cx| state.on_timer(cx, timer.release()));

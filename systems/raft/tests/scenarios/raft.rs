@@ -9,7 +9,7 @@ use rumormill_core::property::{Monitor, Property, Violation};
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Instant, Launch, Outcome, Parameters, Rng, Topology, Value};
 use rumormill_raft_protocol::{InjectedBug, ReplicatedLog, Role};
-use rumormill_sim::search::{Search, Subject};
+use rumormill_search::{Search, Subject};
 use rumormill_sim::{Checks, Settings, Simulation};
 use rumormill_test_kit::{scaled, seeds};
 
@@ -333,7 +333,7 @@ fn log_replication_is_safe_and_live_under_faults() {
 
 /// Returns the first of 100 seeds that exposes the bug, and its safety violation.
 fn find_violation(bug: &str) -> (u64, Violation) {
-    let is_safety_violation = |violation: &Violation| violation.property != "everyone_has_all";
+    let is_safety_violation = |violation: &Violation| violation.property != "eventual_delivery";
     let result = |seed| Adversary::new(seed, bug).run().violations.into_iter().find(is_safety_violation);
     (0..100).find_map(|seed| Some((seed, result(seed)?))).unwrap_or_else(|| panic!("no seed shows {bug}"))
 }

@@ -19,13 +19,13 @@ fn config() -> Config {
         replicas: 3,
         front_ends: 1,
         spares: 0,
-        founding: Instant::ZERO + Duration::from_secs(1),
+        bootstrap_until: Instant::ZERO + Duration::from_secs(1),
         gossip_every: Duration::from_secs(1),
         gossip_after: 1_000_000,
         checkpoint_after: 4 << 10,
         delta: Duration::from_secs(10),
         ack: Ack::Memory,
-        council: rumormill_raft_protocol::Config::new(Duration::from_secs(1)),
+        consensus: rumormill_raft_protocol::Config::new(Duration::from_secs(1)),
         lease: None,
         retry_after: Duration::from_secs(1),
         overload: 0.0,
@@ -42,9 +42,9 @@ fn peer(config: &Config, number: u32) -> TestPeer<Peer> {
     peer
 }
 
-fn client_call(ticket: u64, session: u128, op: Op<Update, Query>, patience: Duration) -> ClientCall<KeyValue> {
+fn client_call(ticket: u64, session: u128, op: Op<Update, Query>, timeout: Duration) -> ClientCall<KeyValue> {
     let (session, seen, order) = (SessionId(session), None, Order::Causal);
-    ClientCall { ticket, session, seen, order, wait: true, op, patience }
+    ClientCall { ticket, session, seen, order, wait: true, op, timeout }
 }
 
 fn set(ticket: u64, session: u128) -> ClientCall<KeyValue> {
@@ -143,7 +143,7 @@ fn answered_in_batches(sessions: u64, pipeline: u64, rounds: u64) -> u64 {
             let replies =
                 calls.calls.iter().map(|call| Reply { id: call.id, update: true, label: 0, result: Ok(None) });
             let (labels, replies) = (vec![label.clone()], replies.collect());
-            let replies = Replies { labels, replies, time: 0, replicas: None, ended: Vec::new() };
+            let replies = Replies { labels, replies, time: 0, replicas: None, retired: Vec::new() };
             done += answers(&front.message(PeerId(1), Message::Replies(replies))).count() as u64;
         }
     }

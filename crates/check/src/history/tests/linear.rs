@@ -6,8 +6,8 @@ use rumormill_core::Instant;
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialConsistencyTester, SequentialSpec};
 
 use super::random::reads_and_writes;
-use crate::history::linear::{Model, Timed, immediate_linearizability, linearizability, linearizability_of};
-use crate::history::{Builder, Kind, Operation, OperationId, Order, SessionHistory, Value, Verdict, causal};
+use crate::history::linear::{immediate_linearizability, linearizability};
+use crate::history::{Builder, Kind, Operation, Order, SessionHistory, Value, Verdict, causal};
 
 fn check(write: impl FnOnce(&mut Builder)) -> Verdict {
     let mut build = SessionHistory::build();
@@ -112,7 +112,7 @@ fn immediate_linearizability_checks_only_immediate_operations() {
     build.session(1).write("x", 1).order(Order::Immediate).write("y", 1);
     build.session(2).absent("y").absent("x");
     assert!(linearizability(&build.history()).is_violated());
-    assert_eq!(immediate_linearizability(&build.history()), Verdict::Holds { judged: 1 });
+    assert_eq!(immediate_linearizability(&build.history()), Verdict::Holds { checked: 1 });
     build.session(3).absent("x").order(Order::Immediate);
     assert!(immediate_linearizability(&build.history()).is_violated());
 }
@@ -266,32 +266,4 @@ proptest! {
             prop_assert!(causal::convergence(&history).holds() && causal::memory(&history).holds());
         }
     }
-}
-
-/// Assigns the operations consecutive, non-overlapping intervals in one session.
-fn timed<O>(operations: Vec<O>) -> Vec<Timed<O>> {
-    let at = |number: u64| Instant::from_nanos(number);
-    let timed = |(number, operation): (u64, O)| {
-        let id = OperationId { session: 1, number };
-        Timed { id, operation, invoked: at(2 * number), returned: Some(at(2 * number + 1)) }
-    };
-    (0..).zip(operations).map(timed).collect()
-}
-
-#[test]
-#[allow(deprecated, reason = "tests the deprecated models")]
-fn register_and_counter_models_reject_stale_or_wrong_reads() {
-    fn holds<M: Model>(model: &M, operations: Vec<M::Operation>) -> bool {
-        linearizability_of(model, &timed(operations)).holds()
-    }
-    use crate::history::linear::CounterOperation::{Add, Total};
-    use crate::history::linear::RegisterOperation::{Read, Write};
-    use crate::history::linear::{Counter, Register};
-    let value = || Some(Value::from("a"));
-    assert!(holds(&Register, vec![Read(None), Write(value()), Read(value()), Write(None), Read(None)]));
-    assert!(!holds(&Register, vec![Write(value()), Read(None)]));
-    assert!(holds(&Counter, vec![Total(0), Add(2), Add(-3), Total(-1)]));
-    assert!(!holds(&Counter, vec![Add(2), Total(1)]));
-    let counter_verdict = linearizability_of(&Counter, &timed(vec![Add(2), Total(1)]));
-    assert!(counter_verdict.witness().unwrap().text.contains("operation 1.1 read 1 in total"), "{counter_verdict}");
 }

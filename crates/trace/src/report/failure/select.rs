@@ -9,6 +9,7 @@ use rumormill_core::Instant;
 use rumormill_core::explanation::{Names, named_peers};
 use rumormill_core::facts::Citations;
 use rumormill_core::plan::words::SCAFFOLDING;
+use rumormill_core::property::current_name;
 use rumormill_core::trace::{Event, EventId, Kind, LABEL, TCP_CONTROL};
 use rumormill_core::view::ROLE;
 
@@ -78,7 +79,7 @@ impl Evidence {
             let operation = Operations::id_of(&event);
             let is_named = named.contains(&event.peer.0);
             match event.kind {
-                Kind::Violated if event.name == violation.property => {
+                Kind::Violated if event.name == current_name(&violation.property) => {
                     evidence.focus = Some(event);
                     break;
                 }

@@ -54,7 +54,7 @@ impl Joined for Charts {
         NetworkInfo { name: NAME, title: TITLE, facts, recorded_max: self.recorded_max }
     }
 
-    fn hear(self: Box<Self>, sink: NetworkSink) -> ListenFuture {
+    fn listen(self: Box<Self>, sink: NetworkSink) -> ListenFuture {
         Box::pin(async move { listen(&self, sink).await.map_err(|error| error.to_string()) })
     }
 }
@@ -80,7 +80,7 @@ async fn listen(charts: &Charts, mut sink: NetworkSink) -> std::io::Result<()> {
             }
         };
         let Some(event) = event else { return Ok(()) };
-        if let SnoopEvent::Portrait(descriptor, _) = &event {
+        if let SnoopEvent::Descriptor(descriptor, _) = &event {
             sink.publish(&descriptor.chart);
         }
         adapter.take(SystemTime::now(), &event, &mut sink);

@@ -38,7 +38,6 @@ use rumormill_core::property::Property;
 use rumormill_core::{Context, Instant, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Seat, Stacks};
 use serde::Serialize;
 
-pub use crate::deprecated::dht::*;
 pub use attack::Attack;
 pub use config::{Config, InjectedBug, REPLICATION_FACTOR_MAX};
 pub use coordinator::CALLS_MAX;
@@ -143,7 +142,7 @@ impl Dht {
             predecessor: neighbors.predecessor(),
             successors: neighbors.successors().to_vec(),
             keys: self.key_store.len(),
-            strays: self.handoff_count(now, config.sync_every * owned_ranges::LEASE_ROUNDS),
+            handoff_backlog: self.handoff_count(now, config.sync_every * owned_ranges::LEASE_ROUNDS),
             bytes: self.key_store.bytes(),
             calls: self.calls.len(),
         }
@@ -187,7 +186,7 @@ impl Dht {
     /// Whether a lookup result predates this node's join, because `owners` is short enough to be the whole ring but
     /// omits this node. A write that used such a result would reach too few replicas.
     fn is_unknown_to(&self, cx: &Context<'_, Self>, owners: &[ring::Node]) -> bool {
-        let are_all = owners.len() < cx.config.ring.successors.min(cx.config.copies);
+        let are_all = owners.len() < cx.config.ring.successors.min(cx.config.replication_factor);
         are_all && self.is_member() && owners.iter().all(|node| node.peer() != cx.me)
     }
 
@@ -206,27 +205,27 @@ impl Dht {
                 }
             }
             Message::Read { ticket, key, view } => self.read(cx, (from, ticket), key, view),
-            Message::Have { ticket, copy, whole, route } => {
+            Message::ReadResponse { ticket, copy, whole, route } => {
                 let versions = copy.received(cx.now);
                 self.handle_read_response(cx, (from, ticket), &versions, whole, route);
             }
             Message::Write { ticket, key, write, others } => self.write(cx, (from, ticket), key, write, &others),
-            Message::Spread { ticket, key, to } => self.replicate(cx, (from, ticket), key, &to),
-            Message::Keep { call, key, copy } => self.keep(cx, call, key, copy),
-            Message::Kept { ticket, seen } => self.handle_write_ack(cx, from, ticket, seen),
-            Message::Crowded { ticket } => self.handle_write_refusal(cx, from, ticket),
-            Message::Charge { range, whole } => self.handle_replica_assignment(cx, from, range, whole),
+            Message::ReplicateTo { ticket, key, to } => self.replicate(cx, (from, ticket), key, &to),
+            Message::Replicate { call, key, copy } => self.keep(cx, call, key, copy),
+            Message::ReplicateAck { ticket, seen } => self.handle_write_ack(cx, from, ticket, seen),
+            Message::WriteRefused { ticket } => self.handle_write_refusal(cx, from, ticket),
+            Message::OwnedRange { range, whole } => self.handle_replica_assignment(cx, from, range, whole),
             Message::Compare { ticket, range, sum } => {
-                cx.send(from, Message::Compared { ticket, answer: self.key_store.compare(range, sum) });
+                cx.send(from, Message::CompareResponse { ticket, answer: self.key_store.compare(range, sum) });
                 if ticket & message::COVERS != 0 {
                     self.take_coverage(cx, range);
                 }
             }
-            Message::Compared { ticket, answer } => self.handle_compared(cx, from, ticket, answer),
-            Message::Fetch { ticket, keys } => self.fetch(cx, from, ticket, keys),
-            Message::Fetched { ticket, keys, copies } => self.handle_fetched(cx, from, ticket, keys, copies),
-            Message::Take { ticket, copies } => self.take(cx, from, ticket, copies),
-            Message::Taken { ticket } => self.handle_taken(cx, from, ticket),
+            Message::CompareResponse { ticket, answer } => self.handle_compared(cx, from, ticket, answer),
+            Message::Pull { ticket, keys } => self.fetch(cx, from, ticket, keys),
+            Message::PullResponse { ticket, keys, copies } => self.handle_fetched(cx, from, ticket, keys, copies),
+            Message::Push { ticket, copies } => self.take(cx, from, ticket, copies),
+            Message::PushAck { ticket } => self.handle_taken(cx, from, ticket),
         }
     }
 }
@@ -325,7 +324,7 @@ impl Protocol for Dht {
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
-        let intake = cx.config.intake;
+        let intake = cx.config.rate_limit;
         match admission::refusal(&message) {
             Some(why) => cx.indicate(Indication::Misbehaved { peer: from, why }),
             None if intake.is_some_and(|intake| !self.rate_limits.permit(from, &message, cx.now, intake)) => {}
@@ -348,7 +347,7 @@ impl Protocol for Dht {
         match request {
             Request::Get { call, key, options } => self.call(cx, Caller::Above(call), key, Operation::Get, &options),
             Request::Put { call, key, value, options } => {
-                let operation = Operation::Write(Some((value, options.keep_for)), options.seen.clone());
+                let operation = Operation::Write(Some((value, options.ttl)), options.seen.clone());
                 self.call(cx, Caller::Above(call), key, operation, &options);
             }
             Request::Delete { call, key, options } => {
@@ -356,11 +355,11 @@ impl Protocol for Dht {
             }
             Request::PutBlock { call, block, options } => {
                 let key = Id::of(&block);
-                let until = options.keep_for.map(|span| cx.now + span);
+                let until = options.ttl.map(|span| cx.now + span);
                 self.call(cx, Caller::Above(call), key, Operation::Keep(Versions::of_block(block, until)), &options);
             }
             Request::Sign { call, name, value, options } => {
-                let (key, keep_for) = (signed_key(&cx.public_key(), name), options.keep_for);
+                let (key, keep_for) = (signed_key(&cx.public_key(), name), options.ttl);
                 self.call(cx, Caller::Above(call), key, Operation::Sign { name, value, keep_for }, &options);
             }
             Request::GetBlock { call, hash, options } => {

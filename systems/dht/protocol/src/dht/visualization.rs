@@ -60,7 +60,7 @@ pub(super) fn show_outcome(cx: &mut Context<'_, Dht>, caller: Caller, key: Id, o
             let siblings = fmt::from_fn(|f| values.iter().try_for_each(|value| write!(f, " {}", shown(value))));
             cx.end_operation(id, format_args!("siblings{siblings}"))
         }
-        Outcome::Got(Ok(Content::Deleted { .. })) => cx.end_operation(id, "deleted"),
+        Outcome::Got(Ok(Content::Tombstone { .. })) => cx.end_operation(id, "deleted"),
         Outcome::Got(Ok(Content::Missing)) | Outcome::Block(Ok(None)) => cx.end_operation(id, "not found"),
         Outcome::Block(Ok(Some(block))) => cx.end_operation(id, format_args!("{} bytes", block.len())),
         Outcome::Done(Ok(_)) => cx.end_operation(id, "ok"),
@@ -75,7 +75,8 @@ impl Dht {
     /// Records the replicas of this node's ranges in the trace, if they have changed.
     pub(super) fn show_replicas(&mut self, cx: &mut Context<'_, Self>) {
         let owned = PreferenceList::all(&self.ring).filter(|_| self.is_member());
-        let replica_nodes = distinct(owned.flat_map(|own| own.nodes.into_iter().skip(1).take(cx.config.copies - 1)));
+        let replica_nodes =
+            distinct(owned.flat_map(|own| own.nodes.into_iter().skip(1).take(cx.config.replication_factor - 1)));
         let now = view(&replica_nodes, replica_nodes.len());
         if std::mem::replace(&mut self.shown, now) != now {
             cx.relate("copy", replica_nodes.iter().map(|node| node.peer()).collect::<Vec<PeerId>>());

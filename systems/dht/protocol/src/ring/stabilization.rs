@@ -28,8 +28,9 @@ impl Ring {
         self.virtual_nodes = VirtualNodes::new(Neighbors::alone(Node::new(cx.me, 0), cx.config.successors));
         self.show_position(cx);
         self.restarted = (cx.config.reforms && Self::was_member(cx)).then_some(cx.now);
-        let Some(newcomers) = self.seat.peerid.checked_sub(cx.config.founders).filter(|&number| number > 0) else {
-            if cx.now < cx.config.founding && cx.stored(MEMBER).is_none() {
+        let Some(newcomers) = self.seat.peerid.checked_sub(cx.config.bootstrap_peers).filter(|&number| number > 0)
+        else {
+            if cx.now < cx.config.bootstrap_until && cx.stored(MEMBER).is_none() {
                 return self.bootstrap(cx);
             }
             self.has_rejoined = true;
@@ -192,7 +193,7 @@ impl Ring {
     /// Adopts a live successor's successor list. With eclipse defense on, first pings known nodes that the list omits.
     fn handle_list(&mut self, cx: &mut Context<'_, Self>, place: u16, successor: Node, list: &[Node]) {
         let Some(neighbors) = self.virtual_nodes.get_mut(place) else { return };
-        if !cx.config.doubt {
+        if !cx.config.verify_successors {
             return neighbors.hear(successor, list);
         }
         for missing in neighbors.hear_and_doubt(successor, list) {
@@ -206,7 +207,7 @@ impl Ring {
     /// Notifies a virtual node's first successor that this node may be its predecessor.
     pub(super) fn notify(&self, cx: &mut Context<'_, Self>, place: u16) {
         if let (Phase::Member, Some(first)) = (self.phase, self.successor(place)) {
-            cx.send(first.peer(), Message::Before { place, to: first.place() });
+            cx.send(first.peer(), Message::Notify { place, to: first.virtual_node() });
         }
     }
 
@@ -232,7 +233,7 @@ impl Ring {
             } else {
                 place.successors().to_vec()
             };
-            cx.send(to, Message::Tell { ticket, predecessor, successors });
+            cx.send(to, Message::SuccessorList { ticket, predecessor, successors });
         }
     }
 
@@ -267,15 +268,16 @@ impl Ring {
             let successors: Vec<Node> = place.successors().iter().copied().filter(is_other).collect();
             let mut predecessor = place.predecessor();
             for _ in 0..self.virtual_nodes.count() {
-                let own =
-                    predecessor.filter(|node| !is_other(node)).and_then(|node| self.virtual_nodes.get(node.place()));
+                let own = predecessor
+                    .filter(|node| !is_other(node))
+                    .and_then(|node| self.virtual_nodes.get(node.virtual_node()));
                 predecessor = own.map_or(predecessor, Neighbors::predecessor);
             }
             let predecessor = predecessor.filter(is_other);
             let mut recipients: Vec<PeerId> =
                 predecessor.into_iter().chain(successors.first().copied()).map(Node::peer).collect();
             recipients.dedup();
-            cx.send_all(recipients, &Message::Leaving { place: place.me().place(), predecessor, successors });
+            cx.send_all(recipients, &Message::Leaving { place: place.me().virtual_node(), predecessor, successors });
         }
     }
 

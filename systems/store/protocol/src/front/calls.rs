@@ -27,7 +27,7 @@ impl<A: Application> FrontEnd<A> {
         origin: Origin,
     ) -> Option<u32> {
         let admitted = self.admit(cx, &client_call);
-        let ClientCall { session: handle, seen, order, wait, op, patience: timeout, .. } = client_call;
+        let ClientCall { session: handle, seen, order, wait, op, timeout, .. } = client_call;
         let order = if let Op::Update(update) = &op { order.max(A::least_order(update)) } else { order };
         match admitted {
             Ok((index, bytes)) => {
@@ -181,7 +181,7 @@ impl<A: Application> FrontEnd<A> {
         }
         chain.tried += 1;
         chain.is_backing_off = false;
-        let detection_time = cx.config.council.timeout * 3;
+        let detection_time = cx.config.consensus.timeout * 3;
         // The primary may need this long to detect that a barrier has failed, because it checks only at gossip rounds.
         // Trying other replicas meanwhile would not help.
         let least = match session.calls.front().map(|first| first.order) {

@@ -54,13 +54,13 @@ impl Embedded {
             replicas: SERVERS,
             front_ends: 1,
             spares: 0,
-            founding: Instant::MAX,
+            bootstrap_until: Instant::MAX,
             gossip_every: Duration::from_millis(100),
             gossip_after: 1_000,
             checkpoint_after: 64 << 20,
             delta: Duration::from_secs(30),
             ack: Ack::Memory,
-            council: consensus_config(Duration::from_secs(1)),
+            consensus: consensus_config(Duration::from_secs(1)),
             lease: None,
             retry_after: Duration::from_millis(250),
             overload,
@@ -83,8 +83,8 @@ impl Embedded {
         self.calls += 1;
         let (ticket, session, seen) = (self.calls, self.session, None);
         // A zero timeout tries each server only once, so that the user sees the error when all are busy.
-        let patience = Duration::ZERO;
-        let ask = ClientCall { ticket, session, seen, order: Order::Causal, wait: true, op, patience };
+        let timeout = Duration::ZERO;
+        let ask = ClientCall { ticket, session, seen, order: Order::Causal, wait: true, op, timeout };
         self.simulation.request(FRONT_END, Request::Calls(vec![ask]));
         let began = self.simulation.now();
         while self.simulation.now().since(began) < CALL_TIMEOUT {

@@ -6,12 +6,12 @@ use std::time::Duration;
 use rumormill_core::plan::{Conditions, DiskFate, Fault, FaultKind, Latency, Nemesis, Network, Plan, Timed};
 use rumormill_core::property::{self, Property};
 use rumormill_core::{Launch, Parameters, Rng, Topology, Value};
-use rumormill_sim::search::{Search, Subject};
+use rumormill_search::{Search, Subject};
 use rumormill_sim::{Checks, Settings, Simulation};
 use rumormill_store_protocol::{Entry, Store, Workload};
+use rumormill_test_kit::world::one;
 
 use super::cells::Cells;
-use rumormill_test_kit::world::one;
 
 /// A simulated scenario.
 #[derive(Clone)]

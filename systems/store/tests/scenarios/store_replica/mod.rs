@@ -79,7 +79,7 @@ impl Protocol for Peer {
             (Self::Replica(replica), message) => activate_replica(cx, |cx| replica.on_message(cx, from, message)),
             (Self::Client(client), Message::Replies(replies)) => client.take(cx, replies),
             // A replica that lost its disk sends its join request to every peer.
-            (Self::Client(_), Message::Council(_)) => {}
+            (Self::Client(_), Message::Consensus(_)) => {}
             (Self::Client(_), message) => panic!("a client got {message:?}"),
         }
     }
@@ -152,13 +152,13 @@ fn config(case: &Case) -> World {
         replicas: case.replicas,
         front_ends: 0,
         spares: 0,
-        founding: Instant::from_nanos(900_000_000),
+        bootstrap_until: Instant::from_nanos(900_000_000),
         gossip_every: Duration::from_millis(100),
         gossip_after: 20,
         checkpoint_after: 4 << 10,
         delta: DELTA,
         ack: case.ack,
-        council: rumormill_raft_protocol::Config::new(std::time::Duration::from_secs(1)),
+        consensus: rumormill_raft_protocol::Config::new(std::time::Duration::from_secs(1)),
         lease: None,
         retry_after: Duration::from_millis(400),
         overload: 0.02,

@@ -28,11 +28,11 @@ impl Exchange {
         if cx.now < self.slots.next_round {
             return;
         }
-        self.slots.next_round = cx.now + cx.config.round;
+        self.slots.next_round = cx.now + cx.config.rechoke_every;
         let Some(regular) = self.slot_count(cx).checked_sub(1) else { return };
         let best = self.best(cx);
         if cx.now >= self.slots.next_optimistic || !self.slots.optimistic.is_some_and(|peer| best.contains(&peer)) {
-            self.slots.next_optimistic = cx.now + cx.config.chance;
+            self.slots.next_optimistic = cx.now + cx.config.optimistic_unchoke_every;
             self.slots.optimistic = cx.rng.choose(best.get(regular..).unwrap_or_default()).copied();
         }
         let optimistic = self.slots.optimistic;
@@ -64,7 +64,7 @@ impl Exchange {
     }
 
     fn slot_count(&self, cx: &Context<'_, Swarm>) -> usize {
-        if self.behavior == Behavior::Selfish { 0 } else { cx.config.slots as usize }
+        if self.behavior == Behavior::Selfish { 0 } else { cx.config.upload_slots as usize }
     }
 
     /// Ranks the interested neighbors by how much they recently uploaded to this peer, breaking ties at random. A

@@ -15,7 +15,7 @@ fn ask(replicas: &mut [Replica], index: usize, message: Message<Ledger>) -> Vec<
 
 fn admin_result(effects: &Effects) -> Result<(), Refusal> {
     let response = effects.iter().find_map(|effect| match effect {
-        Effect::Send { to: FRONT, message: Message::Told { result, .. } } => Some(*result),
+        Effect::Send { to: FRONT, message: Message::AdminResponse { result, .. } } => Some(*result),
         _ => None,
     });
     response.expect("an admin command is answered")
@@ -71,7 +71,7 @@ fn a_barrier_keeps_blocking_calls_after_a_restart() {
     let effects = replicas[0].message(FRONT, ordered(Order::Immediate, update(id(1, 1), 100)));
     assert_eq!(sent(&effects, "barrier"), 2);
     let stop = effects.iter().find_map(|effect| match effect {
-        Effect::Send { to: PeerId(2), message: message @ Message::Stop(_) } => Some(message.clone()),
+        Effect::Send { to: PeerId(2), message: message @ Message::BeginBarrier(_) } => Some(message.clone()),
         _ => None,
     });
     let stopped = replicas[1].message(PeerId(1), stop.unwrap());
@@ -106,7 +106,7 @@ fn barrier_abort_does_not_resume_a_lagging_replica() {
         });
     };
     apply(&mut replicas[1], 100, LogCommand::Round(Box::new(result)));
-    replicas[1].message(PeerId(1), Message::Stop(barrier(2)));
+    replicas[1].message(PeerId(1), Message::BeginBarrier(barrier(2)));
     apply(&mut replicas[1], 101, LogCommand::Over(barrier(2)));
     assert!(inner(&replicas[1]).is_stopped(), "it lacks an update of replica 3");
     let lacked = record(slot(3), 1, Timestamp::new(), id(1, 1));
@@ -165,7 +165,7 @@ fn an_evicted_replica_is_fenced_on_reconnect() {
         for replica in [&mut *first, &mut *second, &mut *third] {
             replica.now = replica.now + Duration::from_millis(400);
         }
-        let beat = first.timer(crate::Timer::Replica(super::super::Timer::Council(raft::Timer::Beat(1))));
+        let beat = first.timer(crate::Timer::Replica(super::super::Timer::Consensus(raft::Timer::HeartbeatTimeout(1))));
         between(first, second, beat);
     }
     let command = AdminCommand::Evict(PeerId(3));
@@ -205,14 +205,14 @@ fn a_barrier_is_aborted_if_raft_refuses_its_result() {
     for (room, batch) in [(0, 1 << 20), (10, 6)] {
         let mut replicas = three(Ack::Fsync);
         make_primary(&mut replicas, 0);
-        let original = replicas[0].config.council.clone();
-        replicas[0].config.council.uncommitted_max = room;
-        replicas[0].config.council.batch_bytes = batch;
+        let original = replicas[0].config.consensus.clone();
+        replicas[0].config.consensus.uncommitted_max = room;
+        replicas[0].config.consensus.batch_bytes = batch;
         let both = calls(&Timestamp::new(), [update(id(1, 1), 103), query(id(2, 1))].map(immediate).to_vec());
         let refused = ask(&mut replicas, 0, both);
         assert_eq!(refused.len(), 2);
         assert!(refused.iter().all(|(reply, _)| reply.result == Err(Refusal::Overloaded)), "{refused:?}");
-        replicas[0].config.council = original;
+        replicas[0].config.consensus = original;
         gossip_round(&mut replicas);
         assert!(replicas.iter().all(|replica| !inner(replica).is_stopped()));
         let again = ask(&mut replicas, 0, ordered(Order::Immediate, update(id(1, 1), 103)));
@@ -224,10 +224,10 @@ fn a_barrier_is_aborted_if_raft_refuses_its_result() {
 fn the_caller_is_notified_if_raft_refuses_a_forced_update() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
-    replicas[0].config.council.uncommitted_max = 0;
+    replicas[0].config.consensus.uncommitted_max = 0;
     let refused = ask(&mut replicas, 0, ordered(Order::Forced, update(id(1, 1), 103)));
     assert_eq!(refused[0].0.result, Err(Refusal::Overloaded));
-    replicas[0].config.council.uncommitted_max = 10;
+    replicas[0].config.consensus.uncommitted_max = 10;
     let taken = ask(&mut replicas, 0, ordered(Order::Forced, update(id(1, 1), 103)));
     assert!(matches!(taken[0].0.result, Ok(Some(_))));
 }
@@ -236,9 +236,9 @@ fn the_caller_is_notified_if_raft_refuses_a_forced_update() {
 #[test]
 fn barriers_work_after_raft_refuses_the_first_proposal() {
     let mut replicas = three(Ack::Fsync);
-    replicas[0].config.council.uncommitted_max = 0;
+    replicas[0].config.consensus.uncommitted_max = 0;
     make_primary(&mut replicas, 0);
-    replicas[0].config.council.uncommitted_max = 10;
+    replicas[0].config.consensus.uncommitted_max = 10;
     gossip_round(&mut replicas);
     let answered = ask(&mut replicas, 0, ordered(Order::Immediate, update(id(1, 1), 103)));
     assert!(matches!(answered[0].0.result, Ok(Some(_))), "{answered:?}");
@@ -256,10 +256,10 @@ fn adding_a_replica_is_retried_after_a_refused_proposal() {
     assert!(!inner(&replicas[2]).is_member());
     request_join(&mut replicas, 2);
     assert_eq!(manage(&mut replicas, AdminCommand::Add(PeerId(3))), Ok(()));
-    replicas[0].config.council.uncommitted_max = 0;
+    replicas[0].config.consensus.uncommitted_max = 0;
     (0..3).for_each(|_| drop(gossip_round(&mut replicas)));
     assert_eq!(inner(&replicas[0]).status().members, [PeerId(1), PeerId(2)]);
-    replicas[0].config.council.uncommitted_max = 10;
+    replicas[0].config.consensus.uncommitted_max = 10;
     (0..3).for_each(|_| drop(gossip_round(&mut replicas)));
     assert_eq!(inner(&replicas[0]).status().members, [PeerId(1), PeerId(2), PeerId(3)]);
 }
@@ -308,8 +308,8 @@ fn a_deposed_primary_refuses_pending_immediate_calls() {
     let both = [update(id(1, 1), 103), query(id(2, 1))].map(immediate).to_vec();
     replicas[0].message(FRONT, calls(&Timestamp::new(), both));
     advance_time(&mut replicas, Duration::from_secs(3));
-    let beat = raft::Timer::Beat(1);
-    let effects = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Council(beat)));
+    let beat = raft::Timer::HeartbeatTimeout(1);
+    let effects = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Consensus(beat)));
     let refused = answers(&effects);
     assert_eq!(refused.len(), 2);
     assert!(refused.iter().all(|(reply, _)| reply.result == Err(Refusal::NotPrimary(None))), "{refused:?}");
@@ -326,7 +326,7 @@ fn the_status_reports_an_expired_lease() {
         replicas[1].now = replicas[1].now + span;
         let effects = replicas[1].message(FRONT, Message::Manage { ticket: 1, errand: AdminCommand::Status });
         let status = effects.into_iter().find_map(|effect| match effect {
-            Effect::Send { message: Message::Told { status, .. }, .. } => Some(status),
+            Effect::Send { message: Message::AdminResponse { status, .. }, .. } => Some(status),
             _ => None,
         });
         status.map(|status| (status.fenced, status.out_of_touch))
@@ -349,7 +349,8 @@ fn dependencies_on_two_lost_incarnations_do_not_deadlock() {
     make_primary(&mut replicas, 0);
     for _ in 0..20 {
         advance_time(&mut replicas, Duration::from_millis(500));
-        let effects = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Council(raft::Timer::Beat(1))));
+        let effects =
+            replicas[0].timer(crate::Timer::Replica(super::super::Timer::Consensus(raft::Timer::HeartbeatTimeout(1))));
         deliver(&mut replicas, 0, effects);
         gossip_round(&mut replicas);
     }

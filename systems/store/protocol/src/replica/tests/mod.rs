@@ -33,13 +33,13 @@ fn config(ack: Ack) -> Config {
         replicas: 3,
         front_ends: 0,
         spares: 0,
-        founding: Instant::from_nanos(100 * SECOND + 1),
+        bootstrap_until: Instant::from_nanos(100 * SECOND + 1),
         gossip_every: Duration::from_millis(100),
         gossip_after: usize::MAX,
         checkpoint_after: 1,
         delta: DELTA,
         ack,
-        council: rumormill_raft_protocol::Config::new(Duration::from_secs(1)),
+        consensus: rumormill_raft_protocol::Config::new(Duration::from_secs(1)),
         lease: None,
         retry_after: Duration::from_millis(400),
         overload: 0.0,
@@ -183,7 +183,7 @@ fn make_primary(replicas: &mut [Replica], index: usize) {
 /// Fires the election timer of a replica outside the consensus group, so that it sends a join request.
 fn request_join(replicas: &mut [Replica], index: usize) {
     advance_time(replicas, Duration::from_secs(3));
-    let effects = replicas[index].timer(crate::Timer::Replica(super::Timer::Council(raft::Timer::Patience)));
+    let effects = replicas[index].timer(crate::Timer::Replica(super::Timer::Consensus(raft::Timer::ElectionTimeout)));
     deliver(replicas, index, effects);
 }
 
