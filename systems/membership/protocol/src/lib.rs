@@ -210,7 +210,11 @@ impl Protocol for Membership {
         }
         match message.body {
             Body::State { .. } => self.handle_state_update(cx, from, message.updates),
-            _ => message.updates.into_iter().for_each(|update| self.handle_update(cx, from, update)),
+            _ => {
+                for update in message.updates {
+                    self.handle_update(cx, from, update);
+                }
+            }
         }
         match message.body {
             Body::Ping { number } => self.send(cx, from, Body::Ack { number, of: cx.me }),

@@ -150,7 +150,11 @@ impl<C: Command> Raft<C> {
         match self.leader {
             _ if self.id.removed => {}
             Some(leader) => self.send(cx, leader.peer, Body::JoinRequest),
-            None => cx.neighbors.iter().for_each(|peer| self.send(cx, *peer, Body::JoinRequest)),
+            None => {
+                for &peer in cx.neighbors {
+                    self.send(cx, peer, Body::JoinRequest);
+                }
+            }
         }
         // Forget the leader, which may be deposed or down, so that the next request goes to all neighbors.
         self.follow(cx, None);
@@ -162,7 +166,9 @@ impl<C: Command> Raft<C> {
         let change = self.log.last_change();
         let before = || self.log.snapshot_metadata_at(change - 1).unwrap_or_default().members;
         if change > self.commit.max(1) && !before().contains(&self.me(cx.me)) {
-            cx.neighbors.iter().for_each(|peer| self.send(cx, *peer, Body::JoinRequest));
+            for &peer in cx.neighbors {
+                self.send(cx, peer, Body::JoinRequest);
+            }
         }
     }
 

@@ -142,7 +142,9 @@ fn acknowledgements_advance_the_publishers_window() {
     let is_ack = |effect: &EffectOf<Exchange>| matches!(effect, Effect::Send { message: Message::Ack(515), .. });
     assert!(peers[1].timer(()).iter().any(is_ack));
     // A disconnected subscriber does not hold back the window.
-    (0..64).for_each(|_| drop(peers[0].request(Request::Publish(publication.clone()))));
+    for _ in 0..64 {
+        peers[0].request(Request::Publish(publication.clone()));
+    }
     let effects = peers[0].activate(|exchange, cx| exchange.on_link(cx, PeerId(2), Link::Down));
     assert_eq!(through(&effects), Some(WINDOW + 67));
     let more: Vec<_> = (0..2 * WINDOW).flat_map(|_| peers[0].request(Request::Publish(publication.clone()))).collect();

@@ -215,7 +215,11 @@ impl Wire for Message {
     fn mentions(&self, visit: &mut dyn FnMut(PeerId)) {
         match self {
             Self::Ring(message) => message.mentions(visit),
-            Self::Write { others, .. } | Self::ReplicateTo { to: others, .. } => others.iter().copied().for_each(visit),
+            Self::Write { others, .. } | Self::ReplicateTo { to: others, .. } => {
+                for &peer in others.iter() {
+                    visit(peer);
+                }
+            }
             Self::Replicate { call: (peer, _), .. } => visit(*peer),
             Self::ReadResponse { route: Route::Changed(list), .. } => {
                 list.nodes.iter().for_each(|node| visit(node.peer()));

@@ -56,7 +56,11 @@ impl Wire for Message {
         match self {
             Self::Raft(message) => message.mentions(visit),
             Self::ClientEntries(_) => {}
-            Self::InstallSnapshot { metadata, .. } => metadata.members.iter().for_each(|member| visit(member.peer)),
+            Self::InstallSnapshot { metadata, .. } => {
+                for member in metadata.members.iter() {
+                    visit(member.peer);
+                }
+            }
         }
     }
 }

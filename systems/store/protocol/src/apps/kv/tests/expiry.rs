@@ -120,7 +120,7 @@ proptest! {
         }
         check(&disk.read(), updates.iter(), now)?;
         let end = now + 10_000 * MS;
-        (0..2).for_each(|_| state.compact(end, &mut changed));
+        for _ in 0..2 { state.compact(end, &mut changed); }
         disk.write(&state, &mut changed);
         check(&state, updates.iter(), end)?;
         prop_assert!(state.due.is_empty() && state.deadlines.is_empty());
