@@ -116,7 +116,7 @@ impl Workbench {
 
     /// Builds the job's run request for this machine. Uses the first experiment that matches the job's fingerprint,
     /// trying the name that the user gave, then the original path, then the unpacked bundle `copy`.
-    pub(super) fn order_of(
+    pub(super) fn run_request_of(
         &self,
         job: &Job,
         copy: Option<&Path>,
@@ -142,7 +142,7 @@ impl Workbench {
     /// Returns the job as it is sent to other hosts, with its secrets, and the files that go with it.
     pub(super) fn bundle_of(&self, job: &Job, copy: Option<&Path>) -> Result<(Job, Bundle), Problems> {
         let workbench = self.for_job(job);
-        let experiment = workbench.gallery.find(&self.order_of(job, copy, true)?.experiment)?;
+        let experiment = workbench.gallery.find(&self.run_request_of(job, copy, true)?.experiment)?;
         let bundle = Bundle::of(&experiment, &job.all_values(&experiment)).map_err(problem)?;
         let mut secrets = BTreeMap::new();
         if let Some(program) = experiment.program() {

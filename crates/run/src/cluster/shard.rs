@@ -274,7 +274,7 @@ impl Workbench {
             return Err(problem(format!("the job has shards 1 to {}, and no shard {number}", job.shards)));
         }
         let began = Instant::now();
-        let run_request = self.order_of(job, copy, false)?;
+        let run_request = self.run_request_of(job, copy, false)?;
         let workbench = self.for_job(job);
         let code = match copy {
             // All copies come from one bundle, so their code cannot differ.
@@ -335,7 +335,7 @@ impl Workbench {
             runs.sort_by_key(|run| (run.point, run.seed));
             return Ok(Merged::Swept(Box::new(sweep), runs));
         }
-        let run_request = self.order_of(&job, copy, true)?;
+        let run_request = self.run_request_of(&job, copy, true)?;
         let request = SearchRequest { failures: failures.into(), time_budget, ..job.search_request(run_request) };
         let prepared = self.for_job(&job).prepare_search(&request)?;
         let findings = prepared.watched_search(&progress, cancel)?.merge(parts);

@@ -47,7 +47,7 @@ impl Workbench {
             Ok(current) => current,
             Err(problem) => return doubt_or_error(unset, problem.into()),
         };
-        let run_request = order_of(task, found_by, &found_by.values, &current);
+        let run_request = run_request_of(task, found_by, &found_by.values, &current);
         let request = SearchRequest {
             threads: task.run_request.threads,
             keep_going: true,
@@ -70,7 +70,8 @@ impl Workbench {
             table_fault.clone_from(fault);
         }
         keep_related_rows(&mut prepared, &table_fault);
-        let saved_run = workbench.saved_run(task, order_of(task, found_by, &values, &current), current, &prepared);
+        let saved_run =
+            workbench.saved_run(task, run_request_of(task, found_by, &values, &current), current, &prepared);
         let settings = saved_run.as_ref().map(Resolved::settings);
         if let Some(saved_run) = saved_run {
             prepared.variants.add(saved_run);
@@ -137,7 +138,7 @@ fn doubt_or_error(doubt: Option<String>, error: Problems) -> Result<Verified, Pr
 }
 
 /// Returns the request of the search that found the failure, with these values and then the user's options on top.
-fn order_of(task: &Task<'_>, found_by: &FoundBy, values: &Values, current: &Experiment) -> RunRequest {
+fn run_request_of(task: &Task<'_>, found_by: &FoundBy, values: &Values, current: &Experiment) -> RunRequest {
     let mut values = values.clone();
     values.retain(|name, _| current.parameter(name).is_some());
     values.extend(task.run_request.values.clone());
