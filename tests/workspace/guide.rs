@@ -75,7 +75,7 @@ fn the_manual_and_the_readme_stay_short() {
     let words = |page: &Path| text(page).split_whitespace().count();
     let pages = crate::code::files("docs", &[".md"]);
     let manual: usize = pages.iter().filter(|page| !page.ends_with("commands.md")).map(|page| words(page)).sum();
-    assert!(manual <= 42_500, "docs/ has {manual} words");
+    assert!(manual <= 42_000, "docs/ has {manual} words");
     let readme = words(Path::new("README.md"));
     assert!(readme < 900, "README.md has {readme} words");
 }
