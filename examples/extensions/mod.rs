@@ -15,8 +15,6 @@ mod transactions;
 
 use rumormill::Lab;
 
-pub use demers::REPRODUCTION;
-
 /// Adds the protocols and their experiments to a lab.
 pub fn add_to(lab: Lab) -> Lab {
     lab.protocol::<autoscale::Autoscale>("autoscale")
@@ -29,6 +27,7 @@ pub fn add_to(lab: Lab) -> Lab {
         .protocol::<topology::Topology>("topology")
         .protocol::<total_order::TotalOrder>("total-order")
         .protocol::<transactions::Transactions>("transactions")
+        .reproduction(demers::REPRODUCTION)
         .embedded(&[
             ("autoscale", include_str!("autoscale.star")),
             ("clock-sync", include_str!("clock-sync.star")),

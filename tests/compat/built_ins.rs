@@ -1,4 +1,4 @@
-//! A registry and a gallery still start with the released protocols and experiments.
+//! A lab still starts with the released protocols and experiments.
 
 use std::collections::BTreeSet;
 
@@ -15,15 +15,13 @@ fn assert_includes<'a>(found: impl Iterator<Item = &'a str>, expected: &str) {
 }
 
 #[test]
-fn a_new_registry_has_the_built_in_protocols() {
-    assert_includes(rumormill::run::Registry::new().names(), PROTOCOLS);
-    assert_eq!(rumormill::run::Registry::empty().names().count(), 0);
+fn a_new_lab_has_the_built_in_protocols() {
+    assert_includes(rumormill::lab().registry.names(), PROTOCOLS);
 }
 
 #[test]
-fn a_new_gallery_has_the_built_in_experiments() {
-    let entries = rumormill::experiment::Gallery::new().entries();
+fn a_new_lab_has_the_built_in_experiments() {
+    let entries = rumormill::lab().gallery.entries();
     let readable = entries.iter().filter(|entry| entry.experiment.is_ok());
     assert_includes(readable.map(|entry| entry.name.as_str()), EXPERIMENTS);
-    assert!(rumormill::experiment::Gallery::empty().entries().is_empty());
 }

@@ -4,9 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
-use rumormill_experiment::Gallery;
 use rumormill_lab_server::server::{LabOptions, ServiceOptions, Serving, serve};
-use rumormill_run::Registry;
 use rumormill_run::{PeerCommand, Workbench};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -30,18 +28,19 @@ pub struct Lab {
 
 /// Returns lab options that use a free port and keep all files in `folder`.
 pub fn options(folder: &TempDir) -> LabOptions {
-    let gallery = Gallery::new().with_folder(folder.path().join("experiments"));
+    let lab = rumormill::lab().experiments(folder.path().join("experiments"));
     let peer = PeerCommand { binary: "/bin/false".into(), args: Vec::new() };
     LabOptions {
         listen: "127.0.0.1:0".parse().unwrap(),
         reporter: None,
         runs_dir: folder.path().join("runs"),
-        workbench: Workbench { gallery, registry: Registry::new(), peer },
+        workbench: Workbench { gallery: lab.gallery, registry: lab.registry, peer },
         services: ServiceOptions {
             named: Vec::new(),
             announced: vec![folder.path().join("rumormill").join("services")],
         },
         networks: Arc::new(crate::networks::MockNetworks),
+        status_views: lab.status_views,
     }
 }
 

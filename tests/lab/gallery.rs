@@ -1,10 +1,8 @@
 //! Checks that the gallery lists and loads all built-in experiments.
 
-use rumormill::experiment::Gallery;
-
 #[test]
 fn every_built_in_experiment_is_listed_and_loads() {
-    let entries = Gallery::new().entries();
+    let entries = rumormill::lab().gallery.entries();
     assert_eq!(
         entries.iter().map(|entry| entry.name.as_str()).collect::<Vec<_>>(),
         [

@@ -234,7 +234,7 @@ async fn potato_lab() -> Lab {
     std::fs::create_dir_all(folder.path().join("experiments")).unwrap();
     std::fs::write(folder.path().join("experiments/potato.star"), POTATO).unwrap();
     let mut options = options(&folder);
-    options.workbench.registry = Registry::new().protocol::<Potato>("potato");
+    options.workbench.registry = Registry::empty().protocol::<Potato>("potato");
     Lab::with(options, folder).await
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rumormill_core::plan::Plan;
 use rumormill_core::{Instant, Launch, Parameters, Topology, Value};
-use rumormill_experiment::{Gallery, Setup, Values};
+use rumormill_experiment::{Setup, Values};
 use rumormill_flood_protocol::{Flood, Held};
 use rumormill_sim::{Report, Settings, Simulation};
 
@@ -35,7 +35,7 @@ impl Case {
     pub fn of(experiment: &str, seed: u64, values: serde_json::Value) -> Self {
         let values: Values = serde_json::from_value(values).unwrap();
         let Setup { parameters, peers, topology, plan, .. } =
-            Gallery::new().find(experiment).unwrap().resolve(&values).unwrap();
+            rumormill::lab().gallery.find(experiment).unwrap().resolve(&values).unwrap();
         Self { seed, peers, parameters, topology, plan }
     }
 

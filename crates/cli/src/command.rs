@@ -2,11 +2,11 @@
 
 use clap::{ArgMatches, FromArgMatches, Parser};
 use rumormill_experiment::{Gallery, Problem};
-use rumormill_run::{PeerCommand, Registry, Workbench};
+use rumormill_run::{PeerCommand, Workbench};
 use rumormill_trace::RunFile;
 
 use crate::args::{SNAPSHOT_MEMORY, memory_size};
-use crate::{CommandResult, Failure, Folders};
+use crate::{CommandResult, Failure, Folders, Lab};
 
 /// The parsed arguments of a command, ready to be executed.
 pub trait Run: Parser {
@@ -14,18 +14,15 @@ pub trait Run: Parser {
     fn run(self, context: &Context) -> CommandResult;
 }
 
-/// A subcommand. Systems add theirs with [`register!`](crate::register).
-pub struct Command {
+/// A subcommand. Systems add theirs with [`Lab::command`].
+pub(crate) struct Command {
     pub(crate) definition: fn() -> clap::Command,
     pub(crate) run: fn(&ArgMatches, &Context) -> CommandResult,
 }
 
-inventory::collect!(Command);
-
 impl Command {
     /// Creates a command with the name, help and arguments of `R`.
-    #[must_use]
-    pub const fn new<R: Run>() -> Self {
+    pub(crate) const fn new<R: Run>() -> Self {
         Self { definition: R::command, run: |matches, context| parsed::<R>(matches).run(context) }
     }
 }
@@ -37,8 +34,8 @@ pub(crate) fn parsed<T: FromArgMatches>(matches: &ArgMatches) -> T {
 
 /// The environment in which a command runs.
 pub struct Context {
-    pub(crate) registry: Registry,
-    pub(crate) gallery: Gallery,
+    /// The program's protocols, experiments and extensions.
+    pub(crate) lab: Lab,
     /// The values of `--experiments` and `--runs`.
     pub folders: Folders,
 }
@@ -47,8 +44,8 @@ impl Context {
     /// Builds a workbench with this program's protocols and experiments.
     pub fn workbench(&self) -> Result<Workbench, Failure> {
         let peer = PeerCommand::this_program().map_err(Failure::run)?;
-        let gallery = self.gallery.clone();
-        let mut registry = self.registry.clone().on_warning(crate::output::warning).on_note(crate::bar::note_above);
+        let gallery = self.lab.gallery.clone();
+        let mut registry = self.lab.registry.clone().on_warning(crate::output::warning).on_note(crate::bar::note_above);
         if let Ok(text) = std::env::var(SNAPSHOT_MEMORY) {
             let bytes = memory_size(&text).map_err(|why| Problem::new(format!("{SNAPSHOT_MEMORY}: {why}")))?;
             registry = registry.with_snapshot_memory(bytes);
@@ -79,6 +76,6 @@ impl Context {
 
     /// Builds the workbench for use on a remote host, ignoring any experiments in that host's working directory.
     pub(crate) fn remote_workbench(&self) -> Result<Workbench, Failure> {
-        Ok(Workbench { gallery: self.gallery.clone(), ..self.workbench()? })
+        Ok(Workbench { gallery: self.lab.gallery.clone(), ..self.workbench()? })
     }
 }

@@ -140,7 +140,7 @@ impl<'a> Destinations<'a> {
         if self.command == DOWNLOAD {
             return Ok(());
         }
-        let gallery = context.gallery.clone().with_folder(&context.folders.experiments);
+        let gallery = context.lab.gallery.clone().with_folder(&context.folders.experiments);
         for other in &self.others {
             for input in files_of_experiment(other, &gallery, target) {
                 refuse_if_same(&output.as_typed(), target, &input)?;

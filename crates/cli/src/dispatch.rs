@@ -6,12 +6,11 @@ use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, CommandFactory, Parser};
-use rumormill_experiment::Gallery;
 use rumormill_run::Registry;
 use tracing_subscriber::EnvFilter;
 
 use crate::destinations::Destinations;
-use crate::{Command, CommandResult, Context, Exit, Failure, Folders, Run, command::parsed, serve::LabArgs};
+use crate::{Command, CommandResult, Context, Exit, Failure, Folders, Lab, Run, command::parsed, serve::LabArgs};
 use crate::{
     branch, check, cluster, compare, debug, doctor, explore, help, images, interrupt, list, maelstrom, new, options,
     output, recorded, reproduce, run, unknown, verify,
@@ -109,11 +108,11 @@ fn group(name: &str) -> &'static str {
 }
 
 /// Finds a command and builds its definition.
-fn find(name: &str) -> Option<(&'static Command, clap::Command)> {
+fn find<'a>(lab: &'a Lab, name: &str) -> Option<(&'a Command, clap::Command)> {
     if let Some((name, command)) = built_in().find(|(known, _)| *known == name) {
         return Some((command, (command.definition)().name(name)));
     }
-    for command in inventory::iter::<Command>() {
+    for command in &lab.commands {
         let definition = (command.definition)();
         if definition.get_name() == name {
             return Some((command, definition));
@@ -123,26 +122,26 @@ fn find(name: &str) -> Option<(&'static Command, clap::Command)> {
 }
 
 /// Builds the definitions of all commands, in the order of `--help`.
-fn all() -> Vec<clap::Command> {
-    let mut registered: Vec<_> = inventory::iter::<Command>().map(|command| (command.definition)()).collect();
+fn all(lab: &Lab) -> Vec<clap::Command> {
+    let mut registered: Vec<_> = lab.commands.iter().map(|command| (command.definition)()).collect();
     registered.sort_by(|left, right| left.get_name().cmp(right.get_name()));
     built_in().map(|(name, command)| (command.definition)().name(name)).chain(registered).collect()
 }
 
 /// Parses the arguments and runs the command.
-pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
+pub(crate) fn main(lab: Lab) -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().collect();
     let first = arguments.get(1).and_then(|argument| argument.to_str()).unwrap_or_default().to_string();
     // A peer process skips argument parsing and logging setup, so that it starts quickly.
     if first == "peer" && arguments.len() == 2 {
-        return exit(run_peer(&registry));
+        return exit(run_peer(&lab.registry));
     }
-    exit(parse_and_run(&first, arguments, registry, gallery))
+    exit(parse_and_run(&first, arguments, lab))
 }
 
 /// Runs a command line. `first` is its first argument, which usually names the command.
-fn parse_and_run(first: &str, arguments: Vec<OsString>, registry: Registry, gallery: Gallery) -> CommandResult {
-    let mut parser = parser_for(first);
+fn parse_and_run(first: &str, arguments: Vec<OsString>, lab: Lab) -> CommandResult {
+    let mut parser = parser_for(&lab, first);
     let is_command = parser.find_subcommand(first).is_some();
     let is_of_system = group(first) == OF_SYSTEMS;
     if is_command && (is_of_system || WITHOUT_FOLDERS.contains(&first)) {
@@ -150,7 +149,7 @@ fn parse_and_run(first: &str, arguments: Vec<OsString>, registry: Registry, gall
     }
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     let arguments = crate::pack::unpack_arguments(first, arguments)?;
-    let arguments = options::rewrite(arguments, &parser, &gallery);
+    let arguments = options::rewrite(arguments, &parser, &lab.gallery);
 
     let mut ungrouped = None;
     if arguments.iter().any(help::is_request) {
@@ -162,7 +161,7 @@ fn parse_and_run(first: &str, arguments: Vec<OsString>, registry: Registry, gall
         Err(error) if error.kind() == ErrorKind::DisplayHelp => {
             _ = error.print();
             if let Some(parser) = ungrouped {
-                help::print_parameters(&parser, &arguments, gallery);
+                help::print_parameters(&parser, &arguments, lab.gallery);
             }
             return Ok(Exit::Success);
         }
@@ -172,7 +171,7 @@ fn parse_and_run(first: &str, arguments: Vec<OsString>, registry: Registry, gall
         }
         Err(mut error) => {
             if !is_command && error.get(ContextKind::InvalidSubcommand) == Some(&ContextValue::String(first.into())) {
-                unknown::suggest(&mut error, first, &all(), gallery);
+                unknown::suggest(&mut error, first, &all(&lab), lab.gallery);
             }
             unknown::suggest_option(&mut error, &arguments, &parser);
             hide_passwords(&mut error);
@@ -181,9 +180,9 @@ fn parse_and_run(first: &str, arguments: Vec<OsString>, registry: Registry, gall
     };
 
     start_logging();
-    let (matches, gallery) = options::compose::apply(&parser, arguments, matches, gallery)?;
-    let registry = registry.with_secrets(gallery.compose_options().secrets());
-    let context = Context { registry, gallery, folders: parsed(&matches) };
+    let (matches, gallery) = options::compose::apply(&parser, arguments, matches, lab.gallery)?;
+    let registry = lab.registry.with_secrets(gallery.compose_options().secrets());
+    let context = Context { lab: Lab { registry, gallery, ..lab }, folders: parsed(&matches) };
     let destinations = Destinations::of(&parser, &matches);
     destinations.check(&context)?;
     // A system's server may have a signal handler of its own.
@@ -196,7 +195,7 @@ fn parse_and_run(first: &str, arguments: Vec<OsString>, registry: Registry, gall
 /// Runs the subcommand that `matches` names, or the lab if there is none.
 fn run_subcommand(matches: &ArgMatches, context: &Context) -> CommandResult {
     let (name, matches) = matches.subcommand().unwrap_or(("lab", matches));
-    let (command, _) = find(name).expect("the parser accepts only known commands");
+    let (command, _) = find(&context.lab, name).expect("the parser accepts only known commands");
     (command.run)(matches, context).map_err(|failure| options::with_suggestions(failure, name))
 }
 
@@ -222,13 +221,13 @@ fn start_logging() {
 
 /// Builds a parser with only the subcommand that `first` names, if it names one. Building all subcommands would
 /// dominate the running time of a short one.
-fn parser_for(first: &str) -> clap::Command {
+fn parser_for(lab: &Lab, first: &str) -> clap::Command {
     if first == "--version" || first == "-V" {
         return parser(Vec::new());
     }
-    match find(first) {
+    match find(lab, first) {
         Some((_, definition)) => parser(vec![definition]),
-        None => parser(all()),
+        None => parser(all(lab)),
     }
 }
 
@@ -278,8 +277,8 @@ struct CompletionsArgs {
 }
 
 impl Run for CompletionsArgs {
-    fn run(self, _: &Context) -> CommandResult {
-        let mut parser = parser(all());
+    fn run(self, context: &Context) -> CommandResult {
+        let mut parser = parser(all(&context.lab));
         let name = parser.get_name().to_string();
         let mut script = Vec::new();
         clap_complete::generate(self.shell, &mut parser, name, &mut script);
@@ -295,7 +294,7 @@ struct PeerArgs;
 
 impl Run for PeerArgs {
     fn run(self, context: &Context) -> CommandResult {
-        run_peer(&context.registry)
+        run_peer(&context.lab.registry)
     }
 }
 

@@ -1,24 +1,34 @@
 //! Builds a custom lab binary that includes the user's protocols.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use rumormill_experiment::{Embedded, Gallery};
+use rumormill_lab_server::networks::Networks;
+use rumormill_lab_server::server::status::StatusView;
 use rumormill_run::Registry;
 use rumormill_sim::Simulate;
 use serde::Serialize;
 
-/// Creates a lab with the protocols and experiments of every system linked into this program. Add your own to it, then
-/// call [`Lab::main`].
-#[must_use]
-pub fn lab() -> Lab {
-    Lab { registry: Registry::new(), gallery: Gallery::new() }
-}
+use crate::reproduce::Reproduction;
+use crate::{Command, Run};
 
-/// The builder of a lab binary: see [`lab()`].
+/// The builder of a lab binary: its protocols, experiments and extensions. The default has none.
+#[derive(Default)]
 pub struct Lab {
-    registry: Registry,
-    gallery: Gallery,
+    /// The protocols.
+    pub registry: Registry,
+    /// The experiments.
+    pub gallery: Gallery,
+    /// The routes through which the page inspects the systems' servers.
+    pub status_views: Vec<StatusView>,
+    /// The commands besides the built-in ones.
+    pub(crate) commands: Vec<Command>,
+    /// The reproductions, by name.
+    pub(crate) reproductions: BTreeMap<&'static str, Reproduction>,
+    pub(crate) networks: Option<Arc<dyn Networks>>,
 }
 
 impl Lab {
@@ -54,9 +64,36 @@ impl Lab {
         Self { gallery: self.gallery.with_embedded(files), ..self }
     }
 
+    /// Adds a command with the name, help and arguments of `R`.
+    #[must_use]
+    pub fn command<R: Run>(mut self) -> Self {
+        self.commands.push(Command::new::<R>());
+        self
+    }
+
+    /// Adds a published result to `rumormill reproduce`.
+    #[must_use]
+    pub fn reproduction(mut self, reproduction: Reproduction) -> Self {
+        self.reproductions.insert(reproduction.name, reproduction);
+        self
+    }
+
+    /// Adds the routes through which the page inspects a system's servers.
+    #[must_use]
+    pub fn status_view(mut self, view: StatusView) -> Self {
+        self.status_views.push(view);
+        self
+    }
+
+    /// Lets the lab join external networks of this kind, in place of any other.
+    #[must_use]
+    pub fn networks(self, networks: Arc<dyn Networks>) -> Self {
+        Self { networks: Some(networks), ..self }
+    }
+
     /// Parses the program's arguments and runs the command. Call it first in `main`, because every real peer process
     /// runs the same binary.
     pub fn main(self) -> ExitCode {
-        crate::dispatch::main(self.registry, self.gallery)
+        crate::dispatch::main(self)
     }
 }

@@ -1,10 +1,10 @@
 //! The workbench's command-line interface and its extension points for systems.
 //!
-//! The workbench depends on no system. A system's crate [registers](register) its [`Protocols`], [`Experiments`],
-//! [`Command`]s, [`Reproduction`](reproduce::Reproduction)s and [`StatusView`]s with every program that links it:
+//! The workbench depends on no system. A system adds its protocols, experiments, commands, reproductions and status
+//! views to a [`Lab`]:
 //!
 //! ```
-//! use rumormill_cli::{Command, CommandResult, Context, Exit, Run, output, register};
+//! use rumormill_cli::{CommandResult, Context, Exit, Lab, Run, output};
 //!
 //! /// Print a greeting
 //! #[derive(clap::Parser)]
@@ -18,7 +18,9 @@
 //!     }
 //! }
 //!
-//! register!(Command::new::<Hello>());
+//! fn add_to(lab: Lab) -> Lab {
+//!     lab.command::<Hello>()
+//! }
 //! ```
 #![warn(clippy::disallowed_methods)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -71,26 +73,8 @@ mod verify;
 mod ways_in;
 
 pub use args::{Folders, JsonArgs};
-pub use command::{Command, Context, Run};
+use command::Command;
+pub use command::{Context, Run};
 pub use exit::{CommandResult, Exit, Failure};
-#[doc(hidden)]
-pub use inventory;
-pub use lab::{Lab, lab};
+pub use lab::Lab;
 pub use output::write_text;
-pub use rumormill_experiment::Experiments;
-pub use rumormill_lab_server::server::status::StatusView;
-pub use rumormill_run::Protocols;
-pub use serve::NetworkSource;
-
-/// Registers a system's protocols, experiments, commands or other extensions at program startup.
-///
-/// Does nothing in the calling crate's unit tests, to avoid compiling the whole system a second time.
-#[macro_export]
-macro_rules! register {
-    ($part:expr) => {
-        #[cfg(not(test))]
-        $crate::inventory::submit!($part);
-        #[cfg(test)]
-        const _: fn() = || _ = &$part;
-    };
-}

@@ -133,7 +133,7 @@ impl Run for RunArgs {
         let threads = if resolved.run_request.record.is_some() { 1 } else { threads_for(resolved.setup.peers) };
         resolved.run_request.threads = self.choice.threads.unwrap_or(threads);
         if self.watch {
-            return serve::watch(resolved.run_request, workbench, &context.folders);
+            return serve::watch(resolved.run_request, workbench, context);
         }
         run_and_report(resolved, &workbench, self.json, self.steps)
     }

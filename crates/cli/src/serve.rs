@@ -16,7 +16,7 @@ use rumormill_lab_server::server::{
 use rumormill_run::{Mode, RunRequest, Workbench};
 
 use super::run::pace_for_watching;
-use super::{CommandResult, Context, Exit, Failure, Folders, Run, output};
+use super::{CommandResult, Context, Exit, Failure, Run, output};
 
 /// The default names of a Compose file, in the Compose specification's order of preference.
 const COMPOSE_FILES: [&str; 4] = ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
@@ -76,10 +76,8 @@ impl Run for LabArgs {
         let options = LabOptions {
             listen: self.listen,
             reporter,
-            runs_dir: context.folders.runs.clone(),
-            workbench,
             services,
-            networks: networks(),
+            ..context.lab_options(context.folders.runs.clone(), workbench)
         };
         until_stopped(options, async |serving| {
             let address = match run_request {
@@ -116,9 +114,22 @@ fn with_compose_file(mut workbench: Workbench) -> Workbench {
 }
 
 impl Context {
+    /// Returns the options for a lab on a free port, without a reporter.
+    fn lab_options(&self, runs_dir: PathBuf, workbench: Workbench) -> LabOptions {
+        LabOptions {
+            listen: SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0),
+            reporter: None,
+            runs_dir,
+            workbench,
+            services: ServiceOptions::default(),
+            networks: self.lab.networks.clone().unwrap_or_else(|| Arc::new(NoNetworks)),
+            status_views: self.lab.status_views.clone(),
+        }
+    }
+
     /// Shows a live external network in the lab, until the user interrupts the command.
     pub fn join(&self, network: Box<dyn Network>) -> CommandResult {
-        until_stopped(for_one_run(self.folders.runs.clone(), self.workbench()?), async |serving| {
+        until_stopped(self.lab_options(self.folders.runs.clone(), self.workbench()?), async |serving| {
             let run = serving.join(network).await.map_err(Failure::run)?;
             let address = serving.address_of_states(&run);
             output::line(&format!("the network is at {}", output::strong(&address)));
@@ -129,26 +140,7 @@ impl Context {
     }
 }
 
-/// Returns the options for a lab that shows a single run and listens on a free port.
-fn for_one_run(runs_dir: PathBuf, workbench: Workbench) -> LabOptions {
-    let listen = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
-    let services = ServiceOptions::default();
-    LabOptions { listen, reporter: None, runs_dir, workbench, services, networks: networks() }
-}
-
-/// Lets the lab join external networks. At most one system [registers](crate::register) a value of this type.
-pub struct NetworkSource(pub fn() -> Arc<dyn Networks>);
-
-inventory::collect!(NetworkSource);
-
-fn networks() -> Arc<dyn Networks> {
-    match inventory::iter::<NetworkSource>().next() {
-        Some(NetworkSource(create)) => create(),
-        None => Arc::new(NoNetworks),
-    }
-}
-
-/// The fallback when no [`NetworkSource`] is registered.
+/// Stands in where no system has added [networks](crate::Lab::networks).
 struct NoNetworks;
 
 impl Networks for NoNetworks {
@@ -159,9 +151,9 @@ impl Networks for NoNetworks {
 }
 
 /// Serves a lab on a free port, starts the run there, and opens it in the browser.
-pub(crate) fn watch(run_request: RunRequest, workbench: Workbench, folders: &Folders) -> CommandResult {
-    let runs_dir = run_request.record.clone().unwrap_or_else(|| folders.runs.clone());
-    until_stopped(for_one_run(runs_dir, workbench), async |serving| {
+pub(crate) fn watch(run_request: RunRequest, workbench: Workbench, context: &Context) -> CommandResult {
+    let runs_dir = run_request.record.clone().unwrap_or_else(|| context.folders.runs.clone());
+    until_stopped(context.lab_options(runs_dir, workbench), async |serving| {
         let address = start(serving, run_request).await?;
         output::line(&format!("the run is at {}", output::strong(&address)));
         output::line(&output::quiet("Ctrl-C stops it"));

@@ -18,11 +18,6 @@ pub const PLANETLAB: &str = include_str!("../data/planetlab.csv");
 /// The embedded latency matrices, by the file name that experiments use.
 pub(crate) const MATRICES: [Embedded; 1] = [("planetlab.csv", PLANETLAB)];
 
-/// Adds a system's experiments to [`Gallery::new`]. A system submits one such value with [`inventory::submit!`].
-pub struct Experiments(pub &'static [Embedded]);
-
-inventory::collect!(Experiments);
-
 /// An experiment file embedded in the binary: its name without `.star`, and its source text.
 pub type Embedded = (&'static str, &'static str);
 
@@ -47,12 +42,6 @@ pub struct Entry {
 }
 
 impl Gallery {
-    /// Creates a gallery with the experiments of every system linked into this program; see [`Experiments`].
-    #[must_use]
-    pub fn new() -> Self {
-        inventory::iter::<Experiments>().fold(Self::empty(), |gallery, files| gallery.with_embedded(files.0))
-    }
-
     /// Creates a gallery without any experiments.
     #[must_use]
     pub fn empty() -> Self {

@@ -37,7 +37,7 @@ use serde::Serialize;
 
 pub use expression::{Expression, fuzz_expression};
 pub use fault::read_faults;
-pub use gallery::{Embedded, Entry, Experiments, Gallery, PLANETLAB, read_text};
+pub use gallery::{Embedded, Entry, Gallery, PLANETLAB, read_text};
 pub use mode::Mode;
 pub use parameter::{COUNT_MAX, Kind, Parameter};
 pub use problem::{Problem, Problems, did_you_mean};

@@ -28,11 +28,13 @@ fn error_of(arguments: &str) -> String {
     read(&file(arguments)).unwrap_err()
 }
 
-inventory::submit!(crate::Experiments(rumormill_test_kit::FLOOD_EXPERIMENTS));
+fn gallery() -> Gallery {
+    Gallery::empty().with_embedded(rumormill_test_kit::FLOOD_EXPERIMENTS)
+}
 
 #[test]
 fn user_parameter_values_override_defaults() {
-    let flood = Gallery::new().find("flood").unwrap();
+    let flood = gallery().find("flood").unwrap();
     let chosen = Values::from([
         ("peers".to_string(), json!("4")),
         ("messages".to_string(), json!("100 if peerid == 1 else 0")),
@@ -50,7 +52,7 @@ fn user_parameter_values_override_defaults() {
 
 #[test]
 fn all_invalid_values_are_reported_together() {
-    let flood = Gallery::new().find("flood").unwrap();
+    let flood = gallery().find("flood").unwrap();
     let chosen = Values::from([
         ("mesages".to_string(), json!("1")),
         ("messages".to_string(), json!("100 if peerid==")),
@@ -126,7 +128,7 @@ fn experiment_round_trips_through_its_text_form() {
         assert_eq!(again.resolve(&Values::new()).unwrap(), setup, "{}", written.text);
         assert_eq!((again.about, again.modes, again.check), (experiment.about, experiment.modes, experiment.check));
     }
-    let flood = Gallery::new().find("flood").unwrap();
+    let flood = gallery().find("flood").unwrap();
     let setup = flood.resolve(&Values::new()).unwrap();
     let again = read(&flood.write("", "it", &Values::new(), &setup, None).text).unwrap();
     assert_eq!(again.parameters, flood.parameters);
@@ -246,7 +248,7 @@ fn broken_files_are_listed_with_their_errors() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("broken.star"), "experiment(").unwrap();
     std::fs::write(folder.path().join("flood.star"), file("")).unwrap();
-    let gallery = Gallery::new().with_folder(folder.path());
+    let gallery = gallery().with_folder(folder.path());
     let entries = gallery.entries();
     let broken = entries.iter().find(|entry| entry.name == "broken").unwrap();
     let problem = broken.experiment.as_ref().unwrap_err();

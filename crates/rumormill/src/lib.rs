@@ -41,26 +41,47 @@ pub use rumormill_net as net;
 
 #[cfg(feature = "lab")]
 pub use {
-    rumormill_cli::{self as cli, Lab, lab, new},
+    rumormill_cli::{self as cli, Lab, new},
     rumormill_experiment as experiment, rumormill_run as run, rumormill_trace as trace,
 };
 
 #[cfg(feature = "systems")]
 pub use rumormill_community_service as community;
 
-// Force the linker to include the other built-in systems, which register themselves.
-#[cfg(feature = "systems")]
-use {
-    rumormill_charts_service as _, rumormill_dht_service as _, rumormill_flood_service as _,
-    rumormill_membership_service as _, rumormill_overlay_service as _, rumormill_raft_service as _,
-    rumormill_store_service as _,
-};
-#[cfg(feature = "workbench")]
-use {
-    rumormill_community_experiments as _, rumormill_dht_experiments as _, rumormill_flood_service as _,
-    rumormill_membership_service as _, rumormill_overlay_experiments as _, rumormill_raft_service as _,
-    rumormill_store_experiments as _,
-};
+/// Creates a lab with the built-in systems of the enabled features. Add your own protocols and experiments to it, then
+/// call [`Lab::main`].
+#[cfg(feature = "lab")]
+#[must_use]
+pub fn lab() -> Lab {
+    let mut lab = Lab::default();
+    for add_to in SYSTEMS.concat() {
+        lab = add_to(lab);
+    }
+    lab
+}
+
+/// The functions that add the built-in systems to a lab: first their simulations, then their servers.
+#[cfg(feature = "lab")]
+const SYSTEMS: &[&[fn(Lab) -> Lab]] = &[
+    #[cfg(any(feature = "systems", feature = "workbench"))]
+    &[
+        rumormill_community_experiments::add_to,
+        rumormill_dht_experiments::add_to,
+        rumormill_flood_service::add_to,
+        rumormill_membership_service::add_to,
+        rumormill_overlay_experiments::add_to,
+        rumormill_raft_service::add_to,
+        rumormill_store_experiments::add_to,
+    ],
+    #[cfg(feature = "systems")]
+    &[
+        rumormill_charts_service::add_to,
+        rumormill_community_service::add_to,
+        rumormill_dht_service::add_to,
+        rumormill_overlay_service::add_to,
+        rumormill_store_service::add_to,
+    ],
+];
 
 /// Runs the Rust code in the remaining pages of the manual as doctests.
 #[cfg(doctest)]

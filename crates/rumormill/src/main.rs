@@ -2,8 +2,6 @@
 
 use rumormill::examples;
 
-rumormill::cli::register!(examples::REPRODUCTION);
-
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

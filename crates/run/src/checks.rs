@@ -59,7 +59,7 @@ mod tests {
 
     #[test]
     fn properties_are_chosen_by_name() {
-        let known = crate::Registry::new().properties("flood");
+        let known = crate::tests::workbench().registry.properties("flood");
         let resolve = |wanted: &[&str]| resolve(&wanted.iter().map(ToString::to_string).collect::<Vec<_>>(), &known);
         let all = resolve(&[ALL]).unwrap();
         assert!(all.len() > 4 && all.contains(&"delivered_was_sent".to_string()), "{all:?}");

@@ -67,7 +67,7 @@ pub use memory::{available_memory_bytes, peak_memory_bytes};
 pub use mutate::{Mutant, MutantFate};
 pub use observer::{Observer, Progress};
 pub use recheck::Rechecked;
-pub use registry::{Checked, PeerProcessError, PropertyLine, Protocols, Registry, Runnable, SimulateError, Simulated};
+pub use registry::{Checked, PeerProcessError, PropertyLine, Registry, Runnable, SimulateError, Simulated};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use registry::{packed::unpack, packing::PACKAGES, packing::PackedFile, packing::Packing};
 pub use reorder::{REORDER_WINDOW, ReorderBuffer};

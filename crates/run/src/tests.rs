@@ -13,13 +13,13 @@ use super::{Mode, Observer, PeerCommand, Progress, RunRequest, SearchRequest, Sp
 use crate::Registry;
 use rumormill_experiment::Gallery;
 
-inventory::submit!(rumormill_experiment::Experiments(rumormill_test_kit::FLOOD_EXPERIMENTS));
-inventory::submit!(crate::Protocols(|registry| registry.protocol::<rumormill_flood_protocol::Flood>("flood")));
-
-fn workbench() -> Workbench {
+/// Returns a workbench with the flood and its experiments.
+pub(crate) fn workbench() -> Workbench {
     // This crate has no peer binary, so tests that start peer processes live elsewhere.
     let peer = PeerCommand { binary: "/nonexistent/rumormill".into(), args: vec!["peer".into()] };
-    Workbench { gallery: Gallery::new(), registry: Registry::new(), peer }
+    let gallery = Gallery::empty().with_embedded(rumormill_test_kit::FLOOD_EXPERIMENTS);
+    let registry = Registry::empty().protocol::<rumormill_flood_protocol::Flood>("flood");
+    Workbench { gallery, registry, peer }
 }
 
 fn run_request(values: &[(&str, serde_json::Value)]) -> RunRequest {

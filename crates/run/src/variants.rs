@@ -208,7 +208,7 @@ mod tests {
 
     /// Returns the shrinking candidates for a parameter of the experiment `flood`.
     fn of(name: &str, value: serde_json::Value) -> Vec<serde_json::Value> {
-        let flood = rumormill_experiment::Gallery::new().find("flood").unwrap();
+        let flood = crate::tests::workbench().gallery.find("flood").unwrap();
         simpler(flood.parameter(name).unwrap(), &value)
     }
 

@@ -1,6 +1,6 @@
 //! `rumormill reproduce`: reproduces a published table or figure and compares the results with the paper's.
 //!
-//! Systems [register](crate::register) [`Reproduction`]s. Each one runs experiments with [`Session::measure`] and
+//! Systems [add](crate::Lab::reproduction) [`Reproduction`]s. Each one runs experiments with [`Session::measure`] and
 //! returns [`Findings`]: tables, the claims that they test, and notes.
 
 mod findings;
@@ -36,14 +36,6 @@ pub struct Reproduction {
     /// Runs the experiments and returns the results.
     #[serde(skip)]
     pub run: fn(&Session<'_>) -> Result<Findings, Halt>,
-}
-
-inventory::collect!(Reproduction);
-
-fn all() -> Vec<&'static Reproduction> {
-    let mut all: Vec<_> = inventory::iter::<Reproduction>().collect();
-    all.sort_by_key(|reproduction| reproduction.name);
-    all
 }
 
 /// The output of `--json`.
@@ -92,15 +84,16 @@ pub(crate) struct ReproduceArgs {
 impl Run for ReproduceArgs {
     fn run(self, context: &Context) -> CommandResult {
         let workbench = &context.workbench()?;
+        let all: Vec<&Reproduction> = context.lab.reproductions.values().collect();
         let Some(name) = &self.name else {
             if self.json.json {
-                output::json(&json!({ "reproductions": all() }));
+                output::json(&json!({ "reproductions": all }));
             } else {
-                show::list(&all());
+                show::list(&all);
             }
             return Ok(Exit::Success);
         };
-        let what = find(name)?;
+        let what = find(&all, name)?;
         if let Some(part) = &self.part {
             check_part(what, part)?;
         }
@@ -126,8 +119,7 @@ impl Run for ReproduceArgs {
     }
 }
 
-fn find(name: &str) -> Result<&'static Reproduction, Problem> {
-    let all = all();
+fn find<'a>(all: &[&'a Reproduction], name: &str) -> Result<&'a Reproduction, Problem> {
     if let Some(reproduction) = all.iter().find(|reproduction| reproduction.name == name) {
         return Ok(reproduction);
     }

@@ -78,6 +78,8 @@ pub struct LabOptions {
     pub services: ServiceOptions,
     /// Resolves requests to join external networks.
     pub networks: Arc<dyn Networks>,
+    /// The routes through which the page inspects the systems' servers.
+    pub status_views: Vec<status::StatusView>,
 }
 
 /// Why a lab could not start.
@@ -192,7 +194,7 @@ pub async fn serve(options: LabOptions) -> Result<Serving, ServeError> {
     });
     prometheus::begin();
     let mut closing = lab.is_closing.subscribe();
-    let server = axum::serve(listener, routes::routes(Arc::clone(&lab)));
+    let server = axum::serve(listener, routes::routes(Arc::clone(&lab), &options.status_views));
     let server = server.with_graceful_shutdown(async move { _ = closing.wait_for(|&closing| closing).await });
     let task = tokio::spawn(server.into_future());
     Ok(Serving { listen: address, lab, reporter, task })

@@ -24,7 +24,7 @@ const BODY_BYTES_MAX: usize = 256 * 1024;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-pub(super) fn routes(lab: Arc<Lab>) -> Router {
+pub(super) fn routes(lab: Arc<Lab>, status_views: &[status::StatusView]) -> Router {
     let access = Arc::clone(&lab.access);
     let scrape = Router::new().route("/metrics", get(prometheus::scrape)).with_state(Arc::clone(&lab));
     let api = Router::new()
@@ -68,7 +68,7 @@ pub(super) fn routes(lab: Arc<Lab>) -> Router {
         .route("/sweeps/{job}", get(sweep::one))
         .route("/sweeps/{job}/csv", get(sweep::csv))
         .route("/sweeps/{job}/stop", post(explore::stop))
-        .merge(status::routes())
+        .merge(status::routes(status_views))
         .fallback(not_found)
         .method_not_allowed_fallback(method_not_allowed)
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))

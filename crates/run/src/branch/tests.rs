@@ -7,14 +7,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use super::*;
-use crate::PeerCommand;
-use crate::Registry;
-use rumormill_experiment::Gallery;
-
-fn workbench() -> Workbench {
-    let peer = PeerCommand { binary: "/nonexistent/rumormill".into(), args: vec!["peer".into()] };
-    Workbench { gallery: Gallery::new(), registry: Registry::new(), peer }
-}
+use crate::tests::workbench;
 
 fn run(workbench: &Workbench, resolved: Resolved, folder: &TempDir) -> (RunFile, Vec<Event>) {
     let run_request = RunRequest { record: Some(folder.path().into()), ..resolved.run_request };

@@ -99,8 +99,8 @@ fn greeter(folder: &Path, bug: &str, arguments: &str) -> (Workbench, SearchReque
     );
     std::fs::write(&file, source).unwrap();
     let peer = PeerCommand { binary: "/nonexistent".into(), args: Vec::new() };
-    let registry = Registry::new().opaque_protocol::<Greeter>("greeter");
-    let workbench = Workbench { gallery: Gallery::new(), registry, peer };
+    let registry = Registry::empty().opaque_protocol::<Greeter>("greeter");
+    let workbench = Workbench { gallery: Gallery::empty(), registry, peer };
     let run_request = RunRequest::new(file.to_str().unwrap());
     (workbench, SearchRequest { threads: 2, failures: folder.into(), ..SearchRequest::new(run_request, 5..=7) })
 }

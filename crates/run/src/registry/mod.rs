@@ -60,26 +60,11 @@ pub struct Registry {
     pub(crate) cluster: Option<Arc<crate::cluster::Cluster>>,
 }
 
-/// Registers a system's protocols with [`Registry::new`]. Each system submits one with [`inventory::submit!`].
-pub struct Protocols(pub fn(Registry) -> Registry);
-
-inventory::collect!(Protocols);
-
 impl Registry {
     /// Returns an empty registry.
     #[must_use]
     pub fn empty() -> Self {
         Self::default()
-    }
-
-    /// Returns a registry with the [`Protocols`] of every linked-in system.
-    #[must_use]
-    pub fn new() -> Self {
-        let mut registry = Self::empty();
-        for Protocols(register) in inventory::iter::<Protocols>() {
-            registry = register(registry);
-        }
-        registry
     }
 
     /// Registers a protocol under the name that experiments use for it, replacing any protocol of that name. The

@@ -1,4 +1,4 @@
-//! Registers `rumormill chart`, `snoop`, `lan` and `keygen`, and lets the lab join statechart networks.
+//! The commands `rumormill chart`, `snoop`, `lan` and `keygen`, and statechart networks in the lab.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod chart;
@@ -8,10 +8,14 @@ mod lan;
 mod snoop;
 
 use clap::Parser;
-use rumormill_cli::{Command, CommandResult, Context, Run, register};
-use rumormill_cli::{JsonArgs, NetworkSource};
+use rumormill_cli::{CommandResult, Context, JsonArgs, Lab, Run};
 
-register!(NetworkSource(|| std::sync::Arc::new(snoop::Statecharts)));
+/// Adds the commands to a lab, and lets it join statechart networks.
+#[must_use]
+pub fn add_to(lab: Lab) -> Lab {
+    let lab = lab.command::<Chart>().command::<Snoop>().command::<Lan>().command::<Keygen>();
+    lab.networks(std::sync::Arc::new(snoop::Statecharts))
+}
 
 /// Draw the statechart of a protocol, or of a recorded run
 #[derive(Parser)]
@@ -28,8 +32,6 @@ struct Chart {
     #[command(flatten)]
     args: chart::ChartArgs,
 }
-
-register!(Command::new::<Chart>());
 
 impl Run for Chart {
     fn run(self, lab: &Context) -> CommandResult {
@@ -57,8 +59,6 @@ struct Snoop {
     args: snoop::SnoopArgs,
 }
 
-register!(Command::new::<Snoop>());
-
 impl Run for Snoop {
     fn run(self, lab: &Context) -> CommandResult {
         if self.args.watch { lab.join(snoop::network(&self.args)?) } else { snoop::snoop(&self.args) }
@@ -82,8 +82,6 @@ struct Lan {
     args: lan::LanArgs,
 }
 
-register!(Command::new::<Lan>());
-
 impl Run for Lan {
     fn run(self, _: &Context) -> CommandResult {
         lan::lan(&self.args)
@@ -103,8 +101,6 @@ struct Keygen {
     #[command(flatten)]
     args: JsonArgs,
 }
-
-register!(Command::new::<Keygen>());
 
 impl Run for Keygen {
     fn run(self, _: &Context) -> CommandResult {

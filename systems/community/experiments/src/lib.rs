@@ -1,10 +1,14 @@
-//! Integrates the community database with the workbench: linking this crate registers its experiment and NAT study.
+//! The community database in the workbench: its experiment and NAT study.
 
 mod reproduce;
 
-use rumormill_cli::{Experiments, Protocols, register};
+use rumormill_cli::Lab;
 use rumormill_community_protocol::workload;
 
-register!(Protocols(|registry| registry.protocol::<workload::Communities>("community")));
-register!(Experiments(&[("community", include_str!("../community.star"))]));
-register!(reproduce::REPRODUCTION);
+/// Adds the protocol, its experiment and the NAT study to a lab.
+#[must_use]
+pub fn add_to(lab: Lab) -> Lab {
+    lab.protocol::<workload::Communities>("community")
+        .embedded(&[("community", include_str!("../community.star"))])
+        .reproduction(reproduce::REPRODUCTION)
+}

@@ -1,5 +1,4 @@
-//! Runs the community database on a real [`Node`] that speaks IPv8's wire format, and re-exports the protocol. Linking
-//! this crate registers the experiment, the commands and the NAT study with the workbench.
+//! Runs the community database on a real [`Node`] that speaks IPv8's wire format, and re-exports the protocol.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod api;
@@ -11,7 +10,10 @@ mod node;
 pub use node::Node;
 pub use rumormill_community_protocol::*;
 
-use rumormill_cli::{Command, register};
-use rumormill_community_experiments as _;
+use rumormill_cli::Lab;
 
-register!(Command::new::<commands::CommunityCommand>());
+/// Adds the command `community` to a lab.
+#[must_use]
+pub fn add_to(lab: Lab) -> Lab {
+    lab.command::<commands::CommunityCommand>()
+}

@@ -1,5 +1,4 @@
-//! Real [`overlay`] nodes that relay TCP connections, and their [`tracker`]. Linking this crate registers the overlay's
-//! protocol, experiment, commands, status view and paper reproduction with the workbench.
+//! Real [`overlay`] nodes that relay TCP connections, and their [`tracker`].
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod commands;
@@ -7,7 +6,10 @@ pub mod overlay;
 mod status_view;
 pub mod tracker;
 
-use rumormill_cli::{StatusView, register};
-use rumormill_overlay_experiments as _;
+use rumormill_cli::Lab;
 
-register!(StatusView(status_view::routes));
+/// Adds the commands `overlay` and `tracker`, and the tracker's status view, to a lab.
+#[must_use]
+pub fn add_to(lab: Lab) -> Lab {
+    lab.command::<commands::Overlay>().command::<commands::Tracker>().status_view(status_view::routes)
+}

@@ -1,12 +1,15 @@
-//! Raft and its leader election: their protocols and experiments. Linking this crate registers them with the workbench.
+//! Raft and its leader election in the workbench: their protocols and experiments.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-use rumormill_cli::{Experiments, Protocols, register};
+use rumormill_cli::Lab;
 use rumormill_raft_protocol::ReplicatedLog;
 use rumormill_raft_protocol::election::Election;
 
-register!(Protocols(|registry| registry.protocol::<ReplicatedLog>("raft").protocol::<Election>("election")));
-register!(Experiments(&[
-    ("raft", include_str!("../experiments/raft.star")),
-    ("election", include_str!("../experiments/election.star")),
-]));
+/// Adds the protocols and their experiments to a lab.
+#[must_use]
+pub fn add_to(lab: Lab) -> Lab {
+    lab.protocol::<ReplicatedLog>("raft").protocol::<Election>("election").embedded(&[
+        ("raft", include_str!("../experiments/raft.star")),
+        ("election", include_str!("../experiments/election.star")),
+    ])
+}

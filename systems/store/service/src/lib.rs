@@ -1,6 +1,4 @@
 //! The causal store as real servers: replicas, front ends that speak HTTP and the Redis protocol, and their supervisor.
-//! Linking this crate registers the store's protocol, experiments, commands, status view and paper reproduction with
-//! the workbench.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod admin;
@@ -18,8 +16,7 @@ mod session_id;
 mod status_view;
 mod supervisor;
 
-use rumormill_cli::{StatusView, register};
-use rumormill_store_experiments as _;
+use rumormill_cli::Lab;
 
 #[doc(hidden)]
 pub use cluster::fuzz as fuzz_cluster;
@@ -33,11 +30,15 @@ pub use replica::{Neighbors, Replica, ServeError};
 pub use resp::fuzz as fuzz_resp;
 pub use supervisor::{LaunchSpec, LogCallback, Ready, Supervisor, SupervisorError};
 
-register!(StatusView(status_view::routes));
-
 /// For fuzzing: parses bytes as a front end's response to the `movies` and `store` commands.
 #[doc(hidden)]
 pub fn fuzz_answer(bytes: &[u8]) {
     movies::fuzz(bytes);
     commands::store::fuzz(bytes);
+}
+
+/// Adds the commands `store` and `movies`, and the store's status view, to a lab.
+#[must_use]
+pub fn add_to(lab: Lab) -> Lab {
+    lab.command::<commands::Store>().command::<commands::Movies>().status_view(status_view::routes)
 }

@@ -18,14 +18,15 @@ use super::address::{ServiceAddress, ServiceAddressError};
 pub use crate::server::error::ApiError;
 use crate::server::{announcements, running_services};
 
-/// A system's routes under `/api`. Each system registers one value of this type with [`inventory::submit!`].
-pub struct StatusView(pub fn() -> Router<Arc<Client>>);
+/// Builds a system's routes under `/api`.
+pub type StatusView = fn() -> Router<Arc<Client>>;
 
-inventory::collect!(StatusView);
-
-/// Returns the merged routes of all registered status views.
-pub(crate) fn routes<S>() -> Router<S> {
-    let routes = inventory::iter::<StatusView>().fold(Router::new(), |routes, view| routes.merge((view.0)()));
+/// Returns the merged routes of these views.
+pub(crate) fn routes<S>(views: &[StatusView]) -> Router<S> {
+    let mut routes = Router::new();
+    for view in views {
+        routes = routes.merge(view());
+    }
     routes.with_state(Arc::new(Client::new()))
 }
 

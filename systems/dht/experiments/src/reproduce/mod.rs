@@ -4,9 +4,12 @@ mod attacks;
 mod ring;
 mod swarm;
 
-use rumormill_cli::register;
+use rumormill_cli::Lab;
 
-register!(ring::CHORD);
-register!(ring::KADEMLIA);
-register!(attacks::REPRODUCTION);
-register!(swarm::REPRODUCTION);
+/// Adds the reproductions to a lab.
+pub(crate) fn add_to(lab: Lab) -> Lab {
+    lab.reproduction(ring::CHORD)
+        .reproduction(ring::KADEMLIA)
+        .reproduction(attacks::REPRODUCTION)
+        .reproduction(swarm::REPRODUCTION)
+}

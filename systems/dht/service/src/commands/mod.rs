@@ -22,7 +22,7 @@ use args::Wire;
 
 use clap::Parser;
 use rumormill_cli::token::TokenArgs;
-use rumormill_cli::{Command, CommandResult, Context, Run, register};
+use rumormill_cli::{CommandResult, Context, Run};
 
 /// A distributed hash table for files and values; without a command, an interactive prompt
 #[derive(Parser)]
@@ -36,14 +36,12 @@ Examples:
   rumormill ring put holiday.jpg
   echo MM 3 | rumormill ring"
 )]
-struct Ring {
+pub(crate) struct Ring {
     #[command(subcommand)]
     command: Option<RingCommand>,
     #[command(flatten)]
     token: TokenArgs,
 }
-
-register!(Command::new::<Ring>());
 
 impl Run for Ring {
     fn run(self, _: &Context) -> CommandResult {

@@ -5,7 +5,7 @@ mod tracker;
 
 use clap::Parser;
 use rumormill_cli::token::TokenArgs;
-use rumormill_cli::{Command, CommandResult, Context, Run, register};
+use rumormill_cli::{CommandResult, Context, Run};
 
 /// An overlay network whose nodes choose their own links and forward TCP connections
 #[derive(Parser)]
@@ -18,14 +18,12 @@ Examples:
   rumormill overlay nodes
   rumormill overlay forward 8080 to 127.0.0.1:7400:8000 --server 127.0.0.1:7402"
 )]
-struct Overlay {
+pub(crate) struct Overlay {
     #[command(subcommand)]
     command: overlay::OverlayCommand,
     #[command(flatten)]
     token: TokenArgs,
 }
-
-register!(Command::new::<Overlay>());
 
 impl Run for Overlay {
     fn run(self, _: &Context) -> CommandResult {
@@ -49,14 +47,12 @@ Examples:
   printf 'UPT@127.0.0.1:7000@127.0.0.1:7002@41.5|\\r\\n' | nc -q 1 127.0.0.1 61223
   rumormill tracker --replay overlay            print its journal and the resulting state"
 )]
-struct Tracker {
+pub(crate) struct Tracker {
     #[command(flatten)]
     args: tracker::TrackerArgs,
     #[command(flatten)]
     token: TokenArgs,
 }
-
-register!(Command::new::<Tracker>());
 
 impl Run for Tracker {
     fn run(self, _: &Context) -> CommandResult {

@@ -5,7 +5,7 @@ pub(crate) mod store;
 
 use clap::Parser;
 use rumormill_cli::token::TokenArgs;
-use rumormill_cli::{Command, CommandResult, Context, Run, register};
+use rumormill_cli::{CommandResult, Context, Run};
 
 /// A lazily replicated store: replicas and front ends as real servers
 #[derive(Parser)]
@@ -16,14 +16,12 @@ Examples:
   rumormill store up --replicas 3
   rumormill store up --replicas 3 --dir shop --json"
 )]
-struct Store {
+pub(crate) struct Store {
     #[command(subcommand)]
     command: store::StoreCommand,
     #[command(flatten)]
     token: TokenArgs,
 }
-
-register!(Command::new::<Store>());
 
 impl Run for Store {
     fn run(self, _: &Context) -> CommandResult {
@@ -46,14 +44,12 @@ Examples:
   rumormill movies --data ml-latest-small average \"Toy Story (1995)\" --json
   rumormill movies --server http://127.0.0.1:40123 --user 7 rate \"#1\" 4.5"
 )]
-struct Movies {
+pub(crate) struct Movies {
     #[command(flatten)]
     args: movies::MoviesArgs,
     #[command(flatten)]
     token: TokenArgs,
 }
-
-register!(Command::new::<Movies>());
 
 impl Run for Movies {
     fn run(self, _: &Context) -> CommandResult {
