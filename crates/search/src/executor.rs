@@ -93,7 +93,7 @@ impl<'a> Batch<'a> {
             Some(first_failed) => first_failed + 1,
             None => self.jobs.len(),
         };
-        let mut outputs: Vec<_> = self.outputs.into_iter().take(count).filter_map(OnceLock::into_inner).collect();
+        let mut outputs = without_gaps(&self.jobs[..count], self.outputs);
         for failure in self.interleaved_failures.into_iter().take(count).filter_map(OnceLock::into_inner) {
             if !self.worker.search.is_cancelled() && !is_explained(&failure, &outputs) {
                 outputs.push(JobOutput::failing(failure.into_nondeterminism()));
@@ -144,6 +144,25 @@ impl<'a> Batch<'a> {
             }
         }
     }
+}
+
+/// Returns the outputs of these jobs, apart from the seeds that have passed after one that the time budget has ended or
+/// left out. So the seeds that a search counts are always its first, and the next search can begin after them.
+fn without_gaps(jobs: &[Job], outputs: Vec<OnceLock<JobOutput>>) -> Vec<JobOutput> {
+    let mut kept = Vec::new();
+    let mut is_after_gap = false;
+    for (job, output) in jobs.iter().zip(outputs) {
+        let output = output.into_inner();
+        if matches!(job, Job::Seed(_)) && !output.as_ref().is_some_and(JobOutput::has_ended) {
+            is_after_gap = true;
+        }
+        let Some(output) = output else { continue };
+        let is_passed_seed = output.totals.seeds > 0;
+        if !(is_after_gap && is_passed_seed) {
+            kept.push(output);
+        }
+    }
+    kept
 }
 
 /// Returns the seed of the start that a job shares with others, if that matters for which thread should run it.

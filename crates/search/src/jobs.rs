@@ -101,6 +101,11 @@ impl JobOutput {
         output
     }
 
+    /// Whether a seed's own run has an outcome or was given up as stuck, as opposed to being interrupted.
+    pub(super) fn has_ended(&self) -> bool {
+        self.outcome.is_some() || self.witnessed.stuck.count > 0
+    }
+
     /// Records how a seed's own run has ended, and returns its report.
     fn record_end(&mut self, subject: &Subject, run: &CheckedEngine) -> Report {
         let report = run.report();

@@ -5,11 +5,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use rumormill_core::plan::{Latency, Plan};
-use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Topology};
-use rumormill_search::{Finding, Progress, Search};
-use rumormill_sim::Settings;
+use rumormill_core::{Context, Launch, Never, Outcome, ParameterError, Parameters, PeerId, Protocol, Seat, Topology};
+use rumormill_search::{Finding, Progress, Search, Subject};
+use rumormill_sim::{Settings, StopRule};
 
-use crate::beacon::Beat;
+use crate::beacon::{Beacon, Beat};
 
 static DELIVERED: AtomicU64 = AtomicU64::new(0);
 static CANCEL: AtomicBool = AtomicBool::new(false);
@@ -57,6 +57,32 @@ fn cancellation_interrupts_a_message_storm() {
     let findings = Search::new::<Storm>(1..=1, settings).threads(1).watch(|_| {}, &CANCEL).run();
     assert!(findings.is_cancelled && findings.finding.is_none() && findings.summary.seeds == 0, "{findings:?}");
     assert!((1000..2000).contains(&DELIVERED.load(Ordering::Relaxed)), "{DELIVERED:?}");
+}
+
+#[test]
+fn a_search_that_is_cut_short_counts_no_seed_after_an_unfinished_one() {
+    let cancel = AtomicBool::new(false);
+    // Seed 2 cannot end before seed 3 has passed on the other thread, which cancels the search.
+    let settings = |seed| {
+        for _ in 0..60_000 {
+            if seed != 2 || cancel.load(Ordering::Relaxed) {
+                break;
+            }
+            std::thread::sleep(Duration::from_millis(1));
+        }
+        Settings { stop: StopRule::TimeLimit, time_limit: Duration::from_secs(1), ..Settings::new(seed, 2) }
+    };
+    let passed = std::sync::Mutex::new(Vec::new());
+    let cancel_after_seed_3 = |progress: Progress<'_>| {
+        if let Progress::Tried { seed, outcome: Outcome::Completed } = progress {
+            passed.lock().unwrap().push(seed);
+            cancel.store(seed == 3, Ordering::Relaxed);
+        }
+    };
+    let subject = Subject::new::<Beacon>(Vec::new());
+    let findings = Search::of(subject, 1..=4, settings).threads(2).watch(cancel_after_seed_3, &cancel).run();
+    assert_eq!(*passed.lock().unwrap(), [1, 3]);
+    assert_eq!(findings.summary.seeds, 1);
 }
 
 thread_local! {
