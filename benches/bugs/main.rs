@@ -129,7 +129,7 @@ fn check_exhaustively(system: &System, bug: &str, seconds: f64) {
         Ok(verdict) => {
             format!("not found with {} peers, in {} sets of budgets", verdict.peers, verdict.completed.len())
         }
-        Err(why) => why,
+        Err(error) => error.to_string(),
     };
     println!("{}/{bug} after {:.1} s: {result}", system.name, began.elapsed().as_secs_f64());
 }

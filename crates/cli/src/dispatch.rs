@@ -309,6 +309,6 @@ mod tests {
 
     #[test]
     fn the_command_line_definition_is_consistent() {
-        parser(all()).debug_assert();
+        parser(all(&Lab::default())).debug_assert();
     }
 }

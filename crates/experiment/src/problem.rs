@@ -32,6 +32,12 @@ impl Problem {
         Self { message: message.into(), ..Self::default() }
     }
 
+    /// Creates a problem with the message of an error.
+    #[must_use]
+    pub fn of(error: impl std::error::Error) -> Self {
+        Self::new(error.to_string())
+    }
+
     /// Creates a problem that refers to a parameter or option.
     #[must_use]
     pub fn field(field: impl Into<String>, message: impl Into<String>) -> Self {

@@ -43,6 +43,7 @@ use rumormill_core::plan::{Fault, Peers};
 use rumormill_core::time::nanos;
 use rumormill_core::trace::EventId;
 use rumormill_core::{Outcome, Parameters};
+use rumormill_sim::subject::RunError;
 use rumormill_sim::subject::{Subject, guarded};
 use rumormill_sim::{Report, Settings};
 
@@ -67,15 +68,17 @@ const RUNS_DIFFER: &str = "Two runs with these settings differ, so the steps may
     protocol deterministic?";
 
 /// The reason why a run has no explanation.
-#[derive(Debug, thiserror::Error)]
-enum ExplainError {
+#[derive(Debug, PartialEq, thiserror::Error)]
+pub enum ExplainError {
+    /// The run does not fail.
     #[error("it passed when it ran again")]
     Passed,
+    /// The replays were cancelled.
     #[error("the time was up")]
     TimeWasUp,
     /// The settings are invalid, or the protocol has panicked outside of its handlers.
-    #[error("{0}")]
-    CannotRun(String),
+    #[error(transparent)]
+    CannotRun(#[from] RunError),
 }
 
 /// Explains why the run with these settings fails, or returns `None` if it passes. The result depends only on the
@@ -87,11 +90,11 @@ pub fn explain(
     subject: &Subject,
     settings: &Settings,
     is_cancelled: &dyn Fn() -> bool,
-) -> Result<Option<Explanation>, String> {
+) -> Result<Option<Explanation>, ExplainError> {
     match catch_panics(|| Explainer::new(subject, settings, is_cancelled, &|| false)?.explain()) {
         Ok(explanation) => Ok(Some(explanation)),
         Err(ExplainError::Passed) => Ok(None),
-        Err(error) => Err(error.to_string()),
+        Err(error) => Err(error),
     }
 }
 
@@ -125,7 +128,7 @@ pub fn first_difference(subject: &Subject, settings: &Settings, corrected: Param
 
 /// Turns a panic outside of the protocol's handlers into an error.
 fn catch_panics<T>(work: impl FnOnce() -> Result<T, ExplainError>) -> Result<T, ExplainError> {
-    guarded(|| Ok(work())).map_err(ExplainError::CannotRun)?
+    guarded(|| Ok(work()))?
 }
 
 /// Returns an explanation that only names the failure, and says why it has no more.

@@ -75,7 +75,7 @@ impl<'a> Explainer<'a> {
         if is_late() {
             return Err(ExplainError::TimeWasUp);
         }
-        let mut run = subject.start(settings, Purpose::Audit).map_err(ExplainError::CannotRun)?;
+        let mut run = subject.start(settings, Purpose::Audit)?;
         for shard in &mut run.shards {
             shard.activity = Some(Box::default());
         }

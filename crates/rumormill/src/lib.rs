@@ -54,17 +54,16 @@ pub use rumormill_community_service as community;
 #[must_use]
 pub fn lab() -> Lab {
     let mut lab = Lab::default();
-    for add_to in SYSTEMS.concat() {
+    for add_to in SIMULATIONS.iter().chain(SERVERS) {
         lab = add_to(lab);
     }
     lab
 }
 
-/// The functions that add the built-in systems to a lab: first their simulations, then their servers.
+/// The functions that add the protocols, experiments and reproductions of the built-in systems to a lab.
 #[cfg(feature = "lab")]
-const SYSTEMS: &[&[fn(Lab) -> Lab]] = &[
-    #[cfg(any(feature = "systems", feature = "workbench"))]
-    &[
+const SIMULATIONS: &[fn(Lab) -> Lab] = cfg_select! {
+    any(feature = "systems", feature = "workbench") => &[
         rumormill_community_experiments::add_to,
         rumormill_dht_experiments::add_to,
         rumormill_flood_service::add_to,
@@ -73,15 +72,21 @@ const SYSTEMS: &[&[fn(Lab) -> Lab]] = &[
         rumormill_raft_service::add_to,
         rumormill_store_experiments::add_to,
     ],
-    #[cfg(feature = "systems")]
-    &[
+    _ => &[],
+};
+
+/// The functions that add the commands and status views of their servers.
+#[cfg(feature = "lab")]
+const SERVERS: &[fn(Lab) -> Lab] = cfg_select! {
+    feature = "systems" => &[
         rumormill_charts_service::add_to,
         rumormill_community_service::add_to,
         rumormill_dht_service::add_to,
         rumormill_overlay_service::add_to,
         rumormill_store_service::add_to,
     ],
-];
+    _ => &[],
+};
 
 /// Runs the Rust code in the remaining pages of the manual as doctests.
 #[cfg(doctest)]

@@ -41,7 +41,7 @@ impl Workbench {
         let unguided = SearchRequest { run_request, is_guided: false, ..request.clone() };
         let prepared = Prepared::new(self, &unguided, Variants::new(vec![resolved]))?;
         let check = Exhaustive::of(prepared.search()?.watch(progress, cancel));
-        let verdict = configure(check).run().map_err(Problem::new)?;
+        let verdict = configure(check).run().map_err(Problem::of)?;
         let mut exhausted = Exhausted { verdict, saved: None, unsaved: None };
         if let Some(found) = &exhausted.verdict.counterexample {
             match prepared.save(found, &request.failures) {

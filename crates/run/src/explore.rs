@@ -88,7 +88,7 @@ impl Workbench {
     ) -> Result<Found, Problems> {
         let prepared = self.prepare_search(request)?;
         if let Some(folder) = &request.corpus {
-            check_corpus(folder).map_err(Problem::new)?;
+            check_corpus(folder).map_err(Problem::of)?;
         }
         let findings = prepared.watched_search(&progress, cancel)?.run();
         prepared.conclude(findings)

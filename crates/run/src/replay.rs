@@ -102,7 +102,7 @@ impl Workbench {
         sink: &mut dyn FnMut(&Event),
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<(), Problem> {
-        self.subject_of(run)?.events(&settings_of(run, 1), sink, is_cancelled).map_err(Problem::new)
+        self.subject_of(run)?.events(&settings_of(run, 1), sink, is_cancelled).map_err(Problem::of)
     }
 
     fn subject_of(&self, run: &RunFile) -> Result<Subject, Problem> {
@@ -130,7 +130,7 @@ pub(super) fn explain(
     settings: &Settings,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Option<Explanation>, Problem> {
-    let mut explanation = rumormill_explain::explain(subject, settings, is_cancelled).map_err(Problem::new)?;
+    let mut explanation = rumormill_explain::explain(subject, settings, is_cancelled).map_err(Problem::of)?;
     if let Some(explanation) = &mut explanation
         && is_cancelled()
     {

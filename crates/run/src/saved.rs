@@ -121,7 +121,7 @@ pub(super) fn save(
     found_by: Option<&FoundBy>,
     folder: &Path,
 ) -> Result<PathBuf, Problem> {
-    let mut case = Case::parse(run.json).map_err(Problem::new)?;
+    let mut case = Case::parse(run.json).map_err(Problem::of)?;
     let settings = case.settings();
     let name = &resolved.experiment.name;
     let seed = settings.seed;

@@ -140,7 +140,7 @@ impl Workbench {
         let settings = resolved.settings();
         let search = Search::around(subject, case.as_ref(), &settings).threads(run_request.threads);
         let verification = search.verify(case.as_ref(), Some(&settings), goal, u64::MAX);
-        let mut verification = verification.map_err(|why| Problem::new(why).in_file(&run_request.experiment))?;
+        let mut verification = verification.map_err(|why| Problem::of(why).in_file(&run_request.experiment))?;
         if let Some(doubt) = &doubt {
             verification.withdraw(doubt.clone());
         }
@@ -168,6 +168,6 @@ fn read_case(file: &str) -> Result<Option<Case>, Problem> {
     }
     match Case::read(&path) {
         Ok(case) => Ok(Some(case)),
-        Err(why) => Err(Problem::new(why).in_file(path.to_string_lossy())),
+        Err(why) => Err(Problem::of(why).in_file(path.to_string_lossy())),
     }
 }

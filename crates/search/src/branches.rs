@@ -11,6 +11,7 @@ use rumormill_core::{Duration, Instant, Outcome, Rng};
 use rumormill_sim::director::{Director, Style, Turn};
 use rumormill_sim::draws::part_of;
 use rumormill_sim::engine::{CheckedEngine, Control};
+use rumormill_sim::subject::RunError;
 use rumormill_sim::subject::{advance_within, reason};
 use rumormill_sim::{Report, Settings};
 
@@ -48,7 +49,7 @@ impl Worker<'_> {
         turns: &[Turn],
         events_max: u64,
         output: &mut JobOutput,
-    ) -> Result<(), String> {
+    ) -> Result<(), RunError> {
         // Without turns, the path itself is the only branch.
         let count = turns.len().max(1);
         let mut clone = None;
@@ -73,7 +74,7 @@ impl Worker<'_> {
     }
 
     /// Replays a path up to a time in nanoseconds. Returns `None` if that was interrupted.
-    fn replay(&self, path: &Path, time: u64, output: &mut JobOutput) -> Result<Option<Trunk>, String> {
+    fn replay(&self, path: &Path, time: u64, output: &mut JobOutput) -> Result<Option<Trunk>, RunError> {
         let mut run = self.start(&self.search.settings_of(path.seed))?;
         // The corpus already has what a replay reaches.
         if let Some(coverage) = &mut run.shards[0].coverage {

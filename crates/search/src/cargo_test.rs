@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::Case;
+use crate::{Case, CaseError};
 
 /// The prefix of the test filter, whose full form is `rumormill-serve=TYPE/PROPERTY`.
 pub(crate) const SERVE: &str = "rumormill-serve=";
@@ -47,9 +47,9 @@ impl CargoTest {
     ///
     /// # Errors
     /// When the test's name starts with `-`, so that it would be parsed as an option.
-    pub fn command(&self, case: &Case) -> Result<Vec<String>, String> {
+    pub fn command(&self, case: &Case) -> Result<Vec<String>, CaseError> {
         if self.name.starts_with('-') {
-            return Err(format!("{:?} is not the name of a test", self.name));
+            return Err(CaseError::TestName(self.name.clone()));
         }
         let [protocol, property] = [case.protocol.as_deref(), case.property()].map(Option::unwrap_or_default);
         let package = format!("--package={}", self.package);

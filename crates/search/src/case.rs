@@ -59,6 +59,22 @@ pub struct Case {
     pub(crate) neighbours: Option<Neighbourhood>,
 }
 
+/// Why a saved counterexample cannot be used.
+#[derive(Debug, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum CaseError {
+    #[error(transparent)]
+    Read(#[from] io::Error),
+    #[error("{0}; pass a .json file that a search saved")]
+    Json(#[from] serde_json::Error),
+    #[error("it has format {0}, and this version reads {FORMAT}; upgrade Rumormill")]
+    Format(u32),
+    #[error("it violated {property}, which is not a property of {protocol}")]
+    UnknownProperty { property: String, protocol: &'static str },
+    #[error("{0:?} is not the name of a test")]
+    TestName(String),
+}
+
 impl Case {
     /// Returns a failing run as the JSON of a counterexample.
     #[must_use]
@@ -106,27 +122,26 @@ impl Case {
     ///
     /// # Errors
     /// When the file cannot be read, or [parsed](Case::parse).
-    pub fn read(file: &Path) -> Result<Self, String> {
-        Self::parse(&fs::read_to_string(file).map_err(|error| error.to_string())?)
+    pub fn read(file: &Path) -> Result<Self, CaseError> {
+        Self::parse(&fs::read_to_string(file)?)
     }
 
     /// Parses a counterexample from JSON.
     ///
     /// # Errors
     /// When it is not a counterexample, or has a newer format.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, CaseError> {
         #[derive(Deserialize)]
         struct Version {
             format: u32,
         }
 
         let text = text.trim_start_matches('\u{feff}');
-        let wrong = |error| format!("{error}; pass a .json file that a search saved");
-        let Version { format } = serde_json::from_str(text).map_err(wrong)?;
+        let Version { format } = serde_json::from_str(text)?;
         if format != FORMAT {
-            return Err(format!("it has format {format}, and this version reads {FORMAT}; upgrade Rumormill"));
+            return Err(CaseError::Format(format));
         }
-        let mut case: Self = serde_json::from_str(text).map_err(wrong)?;
+        let mut case: Self = serde_json::from_str(text)?;
         rename_stored(case.version.as_deref(), case.unchecked.iter_mut().chain(&mut case.property));
         Ok(case)
     }
@@ -198,12 +213,12 @@ impl Case {
         &self,
         mut properties: Vec<Property<P>>,
         build: impl FnOnce(Vec<Property<P>>) -> Subject,
-    ) -> Result<Subject, String> {
+    ) -> Result<Subject, CaseError> {
         properties.retain(|property| !self.unchecked.iter().any(|name| name == property.name));
         let subject = build(properties);
         match self.property() {
             Some(name) if !subject.names().contains(&name) => {
-                Err(format!("it violated {name}, which is not a property of {}", subject.type_name))
+                Err(CaseError::UnknownProperty { property: name.into(), protocol: subject.type_name })
             }
             _ => Ok(subject),
         }

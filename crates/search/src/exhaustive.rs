@@ -28,6 +28,7 @@ mod budgets;
 mod continuation;
 mod cross_check;
 mod draws;
+mod error;
 mod faults;
 mod history;
 mod limits;
@@ -43,6 +44,7 @@ mod verdict;
 mod visited;
 mod wording;
 
+pub use error::ExhaustiveError;
 pub use verdict::{Counterpath, Extent, Verdict};
 
 /// The time budget of a check that raises its budgets, unless it is given another.
@@ -148,24 +150,27 @@ impl<'a> Exhaustive<'a> {
     }
 }
 
-pub(crate) fn run(search: &Search<'_>, options: &Options) -> Result<Verdict, String> {
+pub(crate) fn run(search: &Search<'_>, options: &Options) -> Result<Verdict, ExhaustiveError> {
+    guarded(|| Ok(check(search, options)))?
+}
+
+/// Checks the model, and begins again whenever the protocol turns out to need another.
+fn check(search: &Search<'_>, options: &Options) -> Result<Verdict, ExhaustiveError> {
     let default_time = if options.budgets.is_none() { Some(TIME_BUDGET) } else { None };
     let is_over = rounds::deadline(search, search.time_budget.or(default_time));
-    guarded(|| {
-        let mut model = Model::new(&search.subject, search.settings_of(*search.seeds.start()))?;
-        loop {
-            audit::audit(&model, &is_over)?;
-            match Space::new(&model, &options.symmetry).and_then(|space| raise(search, options, space, &is_over)) {
-                Ok(verdict) => return Ok(verdict),
-                Err(Stop::ReadsClock) => model.is_timed = true,
-                Err(Stop::Unchecked(name, why)) => {
-                    model.properties.retain(|property| property.name != name);
-                    model.unchecked.push((name, why));
-                }
-                Err(Stop::Invalid(why)) => return Err(why),
+    let mut model = Model::new(&search.subject, search.settings_of(*search.seeds.start()))?;
+    loop {
+        audit::audit(&model, &is_over)?;
+        match Space::new(&model, &options.symmetry).and_then(|space| raise(search, options, space, &is_over)) {
+            Ok(verdict) => return Ok(verdict),
+            Err(Stop::ReadsClock) => model.is_timed = true,
+            Err(Stop::Unchecked(name, why)) => {
+                model.properties.retain(|property| property.name != name);
+                model.unchecked.push((name, why));
             }
+            Err(Stop::Invalid(error)) => return Err(error),
         }
-    })
+    }
 }
 
 /// Explores the given budgets, or else ever larger ones.

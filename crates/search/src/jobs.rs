@@ -11,6 +11,7 @@ use rumormill_sim::determinism::RERUN_EVERY;
 use rumormill_sim::director::{Director, Family, Survey, Turn};
 use rumormill_sim::engine::{CheckedEngine, Control, totals_of};
 use rumormill_sim::evidence::{StuckRuns, Summary, Witnessed};
+use rumormill_sim::subject::RunError;
 use rumormill_sim::subject::liveness::without_faults;
 use rumormill_sim::subject::{Purpose, advance, guarded};
 use rumormill_sim::{Report, Settings};
@@ -171,8 +172,8 @@ impl Worker<'_> {
         second.totals.events = if has_ended { first.totals.events } else { 0 };
         if second.digest.is_some() {
             let search = self.search;
-            let (Ok(text) | Err(text)) =
-                guarded(|| Ok(search.subject.describe_nondeterminism(&search.settings_of(seed))));
+            let described = guarded(|| Ok(search.subject.describe_nondeterminism(&search.settings_of(seed))));
+            let text = described.unwrap_or_else(|error| error.to_string());
             second.outcome = Some(Outcome::Failed);
             second.failure = Some(Failed::Nondeterminism { seed, text });
         }
@@ -219,14 +220,14 @@ impl Worker<'_> {
             Job::Audit(seed) => self.run_audit(*seed, &mut output),
             Job::Branches { path, turns, events_max } => self.run_branches(path, turns, *events_max, &mut output),
         });
-        if let Err(text) = result {
+        if let Err(error) = result {
             output.outcome = Some(Outcome::Failed);
-            output.failure = Some(Failed::Invalid { seed: job.seed(), text });
+            output.failure = Some(Failed::Invalid { seed: job.seed(), text: error.to_string() });
         }
         output
     }
 
-    fn run_seed(&self, seed: u64, output: &mut JobOutput) -> Result<(), String> {
+    fn run_seed(&self, seed: u64, output: &mut JobOutput) -> Result<(), RunError> {
         let settings = self.search.settings_of(seed);
         let Some(mut run) = self.run_as_seed(&settings, output)? else {
             if output.failure.is_some() {
@@ -242,7 +243,7 @@ impl Worker<'_> {
         Ok(())
     }
 
-    fn run_row(&self, index: usize, output: &mut JobOutput) -> Result<(), String> {
+    fn run_row(&self, index: usize, output: &mut JobOutput) -> Result<(), RunError> {
         let rows = &self.search.table_plan.rows;
         let (fault, settings) = &rows[index];
         let mut run = self.search.subject.start(settings, Purpose::Search)?;
@@ -265,7 +266,7 @@ impl Worker<'_> {
         Ok(())
     }
 
-    fn run_audit(&self, seed: u64, output: &mut JobOutput) -> Result<(), String> {
+    fn run_audit(&self, seed: u64, output: &mut JobOutput) -> Result<(), RunError> {
         let mut run = self.search.subject.start_cold(&self.search.settings_of(seed), Purpose::Audit)?;
         self.record_visits(&mut run);
         if self.advance_to(&mut run, Instant::MAX) {
@@ -275,7 +276,7 @@ impl Worker<'_> {
     }
 
     /// Runs settings to their end. If the run passes, counts it as a seed, and returns it.
-    fn run_as_seed(&self, settings: &Settings, output: &mut JobOutput) -> Result<Option<Box<CheckedEngine>>, String> {
+    fn run_as_seed(&self, settings: &Settings, output: &mut JobOutput) -> Result<Option<Box<CheckedEngine>>, RunError> {
         let mut run = self.start(settings)?;
         run.shards[0].activity = Some(Box::default());
         if !self.advance_to(&mut run, Instant::MAX) {
@@ -292,7 +293,7 @@ impl Worker<'_> {
     }
 
     /// Starts a run that records the coverage that this search uses.
-    pub(super) fn start(&self, settings: &Settings) -> Result<Box<CheckedEngine>, String> {
+    pub(super) fn start(&self, settings: &Settings) -> Result<Box<CheckedEngine>, RunError> {
         let mut run = self.search.subject.start(settings, Purpose::Search)?;
         // The changes of fields only serve for guidance. No report shows them.
         if !self.search.is_guided

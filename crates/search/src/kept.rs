@@ -29,7 +29,8 @@ struct Kept {
 
 /// Why a corpus cannot be loaded or saved.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum CorpusError {
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum CorpusError {
     #[error("the corpus {} is a file; name a folder", .0.display())]
     NotAFolder(PathBuf),
     #[error("the corpus {} cannot be read: {error}; name a folder that you can read and write", file.display())]
@@ -42,7 +43,7 @@ pub(super) enum CorpusError {
 
 /// What is wrong with the text of a corpus.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum ParseError {
+pub enum ParseError {
     #[error("{0}; delete it, or name another folder")]
     Json(#[from] serde_json::Error),
     #[error("it has format {0}, and this version reads {FORMAT}; upgrade Rumormill")]
@@ -56,11 +57,9 @@ pub(super) enum ParseError {
 ///
 /// # Errors
 /// When the folder cannot be created, or its corpus cannot be read.
-pub fn check_corpus(folder: &FilePath) -> Result<(), String> {
-    match load(folder) {
-        Ok(_) => Ok(()),
-        Err(error) => Err(error.to_string()),
-    }
+pub fn check_corpus(folder: &FilePath) -> Result<(), CorpusError> {
+    load(folder)?;
+    Ok(())
 }
 
 /// Returns the runs in a folder, which is created if it does not exist.

@@ -60,13 +60,13 @@ pub mod verification;
 
 pub use budgets::{Budgets, ParseBudgetsError};
 pub use cargo_test::CargoTest;
-pub use case::{Case, test_line};
+pub use case::{Case, CaseError, test_line};
 pub use counterexample::{Counterexample, Tally};
 pub use deadline::overtime;
 pub use delta_debugging::{Shrunk, lighter_plans, shrink};
-pub use exhaustive::{Counterpath, Exhaustive, Extent, TIME_BUDGET, Verdict};
+pub use exhaustive::{Counterpath, Exhaustive, ExhaustiveError, Extent, TIME_BUDGET, Verdict};
 pub use growth::{Curve, Growth};
-pub use kept::check_corpus;
+pub use kept::{CorpusError, check_corpus};
 pub use part::{Cause, Part};
 pub use pipeline::remote::SEARCH_VERSION;
 pub use rumormill_sim::evidence::{Activity, Assessment, Handlers, Inconclusive, Operations, Runs};

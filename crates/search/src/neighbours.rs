@@ -17,6 +17,7 @@ use rumormill_core::{Outcome, Rng};
 use rumormill_sim::director::{Cue, Director, Follower, Heard, Pending, Tie};
 use rumormill_sim::engine::{CheckedEngine, Control};
 use rumormill_sim::recoveries::is_recovery;
+use rumormill_sim::subject::RunError;
 use rumormill_sim::subject::variation::{fails_like, finish, retimed};
 use rumormill_sim::subject::{Purpose, Subject, guarded};
 use rumormill_sim::{Report, Settings};
@@ -142,7 +143,7 @@ impl Neighbours {
         number: u32,
         distance: Distance,
         purpose: Purpose,
-    ) -> Result<Box<CheckedEngine>, String> {
+    ) -> Result<Box<CheckedEngine>, RunError> {
         let start = self.start_time();
         let entries = self.movable_entries();
         let mut rng = Rng::new(mix(number.into()));
@@ -279,7 +280,7 @@ impl Neighbourhood {
         subject: &Subject,
         settings: &Settings,
         is_cancelled: &dyn Fn() -> bool,
-    ) -> Result<Option<(Report, Self)>, String> {
+    ) -> Result<Option<(Report, Self)>, RunError> {
         guarded(|| {
             let mut run = subject.start(settings, Purpose::Audit)?;
             Director::listen(&mut run, settings);

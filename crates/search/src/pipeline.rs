@@ -12,7 +12,7 @@ use rumormill_sim::Settings;
 use rumormill_sim::subject::code::CodeGuidance;
 
 use crate::deadline::Deadline;
-use crate::exhaustive::{self, Exhaustive, Verdict};
+use crate::exhaustive::{self, Exhaustive, ExhaustiveError, Verdict};
 use crate::jobs::{Job, Worker};
 use crate::part::{Failed, unrepeated};
 use crate::{Finding, Findings, Part, Search, rounds};
@@ -118,9 +118,9 @@ impl Exhaustive<'_> {
     /// # Errors
     /// When the settings are invalid, or the protocol cannot be checked exhaustively.
     #[inline(never)]
-    pub fn run(&self) -> Result<Verdict, String> {
+    pub fn run(&self) -> Result<Verdict, ExhaustiveError> {
         match self.search.in_child(|| Task::Exhaust(self.options.clone())) {
-            Some(Output::Verdict(verdict)) => *verdict,
+            Some(Output::Verdict(verdict)) => verdict.map_err(ExhaustiveError::InChild),
             _ => exhaustive::run(&self.search, &self.options),
         }
     }

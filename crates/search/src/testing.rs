@@ -12,7 +12,7 @@ use rumormill_sim::{Report, Settings, Simulate};
 
 use crate::{Case, Search, Subject};
 
-pub use check::{run, run_and_assess};
+pub use check::{RunFailure, run};
 pub use rumormill_sim::evidence::Summary;
 
 /// Simulates `P` once for each seed and checks all of its [`properties`](rumormill_core::Launch::properties).

@@ -11,6 +11,7 @@ mod confidence;
 use std::fmt;
 
 use rumormill_core::Outcome;
+use rumormill_sim::subject::RunError;
 use rumormill_sim::{Report, Settings};
 use serde::Serialize;
 
@@ -96,7 +97,7 @@ impl Search<'_> {
         saved: Option<&Settings>,
         goal: &Goal<'_>,
         budget: u64,
-    ) -> Result<Verification, String> {
+    ) -> Result<Verification, RunError> {
         let mut verifier = Verifier::new(case, goal, budget);
         if let Some(case) = case
             && let Some(property) = self.unchecked_property(case)
@@ -111,9 +112,7 @@ impl Search<'_> {
             else {
                 return Ok(Verification { is_short_of_time: true, ..verifier.result });
             };
-            if let Some(why) = report.refusal() {
-                return Err(why.into());
-            }
+            report.check_accepted()?;
             if report.outcome != Outcome::Completed {
                 verifier.fail(&self.subject, settings.clone(), report);
                 return Ok(verifier.result);

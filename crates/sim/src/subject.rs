@@ -26,7 +26,7 @@ use crate::shard::activity::names_of;
 use crate::shard::coverage::CoverageRecorder;
 use crate::shard::coverage::fields::{self, ReadFields};
 use crate::tree::{Tree, tree};
-use crate::{Checks, Report, Settings, Simulate, assembly, determinism};
+use crate::{Checks, Report, Settings, SettingsError, Simulate, assembly, determinism};
 
 /// A protocol and the properties to check.
 pub struct Subject {
@@ -98,6 +98,23 @@ fn view_of<P: Simulate>(state: &dyn Any) -> Option<Tree> {
 }
 
 type Configure = dyn Fn(&Parameters) -> Result<Config, ParameterError> + Send + Sync;
+
+/// Why a run has no verdict. A failure of the protocol is no such error, but part of the run's [`Report`].
+#[derive(Clone, Debug, PartialEq, thiserror::Error)]
+pub enum RunError {
+    /// The protocol rejects the parameters.
+    #[error("invalid Settings::parameters: {0}")]
+    Parameters(#[from] ParameterError),
+    /// The simulator rejects the settings.
+    #[error("invalid settings: {0}")]
+    Settings(#[from] SettingsError),
+    /// The program or its test cannot be simulated, for this reason.
+    #[error("{0}")]
+    Refused(String),
+    /// Code outside of the handlers and properties has panicked, such as a codec.
+    #[error("the run {0}")]
+    Panic(Complaint),
+}
 
 /// The purpose of a run, which determines what the run checks and records.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -381,27 +398,26 @@ impl Subject {
     }
 
     /// Completes and validates the settings of a run, and builds its configuration.
-    pub fn configured(&self, settings: &Settings) -> Result<(Settings, Config), String> {
+    pub fn configured(&self, settings: &Settings) -> Result<(Settings, Config), RunError> {
         self.configured_with(&*self.configure, settings)
     }
 
-    fn configured_with(&self, configure: &Configure, settings: &Settings) -> Result<(Settings, Config), String> {
+    fn configured_with(&self, configure: &Configure, settings: &Settings) -> Result<(Settings, Config), RunError> {
         let check_codec = self.has_own_codec && !self.audit.properties.is_empty();
         let mut settings = Settings { threads: 1, check_codec, ..settings.clone() };
         settings.parameters.0.entry("peers".into()).or_insert(Value::Count(settings.peers.into()));
-        let config =
-            configure(&settings.parameters).map_err(|error| format!("invalid Settings::parameters: {error}"))?;
-        settings.validate_against::<Dynamic>(&config).map_err(|error| format!("invalid settings: {error}"))?;
+        let config = configure(&settings.parameters)?;
+        settings.validate_against::<Dynamic>(&config)?;
         Ok((settings, config))
     }
 
     /// Creates a run. Returns an error if the settings are invalid.
-    pub fn start(&self, settings: &Settings, purpose: Purpose) -> Result<Box<CheckedEngine>, String> {
+    pub fn start(&self, settings: &Settings, purpose: Purpose) -> Result<Box<CheckedEngine>, RunError> {
         self.start_with(&*self.configure, settings, purpose)
     }
 
     /// Creates a run that reuses nothing of earlier ones.
-    pub fn start_cold(&self, settings: &Settings, purpose: Purpose) -> Result<Box<CheckedEngine>, String> {
+    pub fn start_cold(&self, settings: &Settings, purpose: Purpose) -> Result<Box<CheckedEngine>, RunError> {
         self.start_with(self.configure_cold.as_deref().unwrap_or(&*self.configure), settings, purpose)
     }
 
@@ -410,7 +426,7 @@ impl Subject {
         configure: &Configure,
         settings: &Settings,
         purpose: Purpose,
-    ) -> Result<Box<CheckedEngine>, String> {
+    ) -> Result<Box<CheckedEngine>, RunError> {
         let (settings, config) = self.configured_with(configure, settings)?;
         let checks = if matches!(purpose, Purpose::Audit | Purpose::Record) { &self.audit } else { &self.checks };
         let mut engine = assembly::checked(config, settings, checks, purpose == Purpose::Record);
@@ -505,10 +521,10 @@ fn delayed(is_cancelled: &dyn Fn() -> bool, polls_max: u32) -> impl Fn() -> bool
 }
 
 /// Turns a panic outside of the handlers and properties, such as in a codec, into an error.
-pub fn guarded<T>(run: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
+pub fn guarded<T>(run: impl FnOnce() -> Result<T, RunError>) -> Result<T, RunError> {
     catch(run).map_err(|complaint| match complaint {
-        Complaint::Refused(refusal) => refusal.why().into(),
-        failure => format!("the run {failure}"),
+        Complaint::Refused(refusal) => RunError::Refused(refusal.why().into()),
+        failure => RunError::Panic(failure),
     })?
 }
 

@@ -124,10 +124,9 @@ impl Test {
     }
 
     fn run(&self, seed: u64) -> Result<Report, Failure> {
-        let result =
-            rumormill_search::testing::run_and_assess(&self.subject(self.cluster.properties()), &self.settings(seed));
-        let result = result.and_then(|assessed| self.require_published().map(|()| assessed));
-        let (report, assessment) = result.map_err(|reason| Failure::Seed { seed, reason })?;
+        let result = rumormill_search::testing::run(&self.subject(self.cluster.properties()), &self.settings(seed));
+        let (report, assessment) = result.map_err(|failure| Failure::Seed { seed, reason: failure.to_string() })?;
+        self.require_published().map_err(|reason| Failure::Seed { seed, reason })?;
         let gap = assessment.inconclusive(&self.cluster.allowed()).cloned();
         gap.map_or(Ok(report), |why| Err(Self::in_own_terms(Failure::Inconclusive(why))))
     }

@@ -293,7 +293,7 @@ fn a_handler_that_depends_on_a_period_or_a_window_of_time_is_said_to_read_the_cl
 fn a_skipped_field_that_matters_is_an_error() {
     for (mode, why) in [("skipped", "behave differently when it receives"), ("ghost", "differ for the property right")]
     {
-        let error = check(mode, "").run().unwrap_err();
+        let error = check(mode, "").run().unwrap_err().to_string();
         assert!(error.contains(why) && error.contains("serde(skip)"), "{error}");
     }
 }
@@ -351,7 +351,7 @@ fn symmetry_counts_each_orbit_once_and_is_verified() {
         (five("plain").symmetry([2, 6]), "peers from 1 to 5"),
         (Exhaustive::new::<Toy>(settings("plain", 7)).symmetry(2..=7), "at most five peers"),
     ] {
-        assert!(check.run().unwrap_err().contains(why));
+        assert!(check.run().unwrap_err().to_string().contains(why));
     }
 }
 
@@ -375,6 +375,6 @@ fn what_cannot_be_modelled_is_refused() {
         (check("plain", "operations=1"), "no workload"),
         (Exhaustive::of(Search::new::<Toy>(1..=1, |_| settings("plain", 2))), "Clone + Serialize"),
     ] {
-        assert!(check.run().unwrap_err().contains(why));
+        assert!(check.run().unwrap_err().to_string().contains(why));
     }
 }

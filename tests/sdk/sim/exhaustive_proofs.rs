@@ -185,7 +185,7 @@ fn listed_operations_are_enumerated_and_must_succeed() {
     let check = |mode| check(settings(mode, 1), &linearizable, "operations=2").run();
     assert_eq!(check("plain").unwrap().proved, ["linearizable"]);
     assert_inconclusive(&check("hang").unwrap(), "too few of them succeed");
-    assert!(check("mislisted").unwrap_err().contains("which Launch::all_operations lacks"));
+    assert!(check("mislisted").unwrap_err().to_string().contains("which Launch::all_operations lacks"));
 }
 
 #[test]

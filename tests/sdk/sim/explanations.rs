@@ -8,7 +8,7 @@ use rumormill_core::property::{Monitor, Peer, Property, World};
 use rumormill_core::trace::{COMPLETED, Event};
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
 use rumormill_explain::explain;
-use rumormill_search::testing::run_and_assess;
+use rumormill_search::testing::run;
 use rumormill_search::{Counterexample, Finding, Search, Subject};
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Settings, StopRule};
@@ -257,7 +257,7 @@ fn a_short_explanation_skips_no_timer_and_shows_names_and_written_values() {
     let subject = Subject::new(vec![Property::always("exclusive", "one peer has the key", exclusive)]);
     let settings = Settings { peers: 2, ..settings(Plan::default(), &[]) };
     let steps = explain(&subject, &settings, &|| false).unwrap().unwrap().lines().join("\n");
-    let text = run_and_assess(&subject, &settings).unwrap_err() + &steps;
+    let text = run(&subject, &settings).unwrap_err().to_string() + &steps;
     for part in [
         "violated at 500ms on owner",
         "borrower receives from owner",

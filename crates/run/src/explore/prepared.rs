@@ -189,7 +189,7 @@ impl Prepared {
 
     /// Saves a run as an experiment file, and returns the path of that file.
     pub(super) fn save_run(&self, run: &Run<'_>, folder: &Path) -> Result<PathBuf, Problem> {
-        let settings = Case::parse(run.json).map_err(Problem::new)?.settings();
+        let settings = Case::parse(run.json).map_err(Problem::of)?.settings();
         save(&self.variants.of_settings(&settings), self.protocol.program(), run, Some(&self.found_by), folder)
     }
 

@@ -56,7 +56,7 @@ impl Workbench {
 
     /// Reads a counterexample as an experiment, along with the setup of its run.
     fn read_saved(&self, path: &Path) -> Result<(Experiment, Setup), Problem> {
-        let case = Case::parse(&read_text(path, MIB_MAX)?).map_err(Problem::new)?;
+        let case = Case::parse(&read_text(path, MIB_MAX)?).map_err(Problem::of)?;
         case.settings().validate().map_err(|error| Problem::new(error.to_string()))?;
         let Settings { seed, peers, topology, plan, parameters, time_limit, stop, .. } = case.settings();
         if parameters.peers() != Ok(peers) {
@@ -121,7 +121,7 @@ impl Workbench {
 
     /// Reruns the Cargo test that saved the counterexample. The test then serves its protocol as a lock-step child.
     fn serve_from_test(&self, case: &Case, test: &CargoTest) -> Result<NamedProtocol, Problem> {
-        let command = test.command(case).map_err(Problem::new)?;
+        let command = test.command(case).map_err(Problem::of)?;
         let package = &test.package;
         let here = std::env::current_dir().unwrap_or_default();
         // Cargo runs build scripts, so neither the file's place nor the folder that it names may choose the crate.

@@ -79,7 +79,7 @@ impl Workbench {
 
         let search = prepared.search()?;
         let verification = search.verify(task.case.as_ref(), settings.as_ref(), task.goal, u64::MAX);
-        let mut verification = verification.map_err(|why| Problem::new(why).in_file(&task.run_request.experiment))?;
+        let mut verification = verification.map_err(|why| Problem::of(why).in_file(&task.run_request.experiment))?;
         if weakened.is_some() {
             verification.search_passed = false;
         }

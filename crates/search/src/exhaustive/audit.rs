@@ -10,6 +10,7 @@ use rumormill_core::property::{Property, Rule};
 use rumormill_core::{Instant, Rng};
 use rumormill_sim::monitor::checked;
 
+use super::ExhaustiveError;
 use super::model::{Model, SAMPLES};
 use super::properties::Locals;
 use super::step::{Action, Choice, Local, Status};
@@ -36,11 +37,11 @@ const WALK_STEPS: usize = 50;
 /// No further walk begins once the different states have keys of this many bytes.
 const BYTES_MAX: usize = 4 << 20;
 
-pub(super) fn audit(model: &Model<'_>, is_over: &dyn Fn() -> bool) -> Result<(), String> {
+pub(super) fn audit(model: &Model<'_>, is_over: &dyn Fn() -> bool) -> Result<(), ExhaustiveError> {
     if model.is_remote {
         return Ok(());
     }
-    let identity = (model.identify)(&model.new_state(1, 0))?;
+    let identity = (model.identify)(&model.new_state(1, 0)).map_err(ExhaustiveError::Unidentified)?;
     let mut first_values = BTreeMap::new();
     let walks = if identity.incomplete.is_some() { SUSPICIOUS_WALKS } else { WALKS };
     for seed in 0..walks {
@@ -52,7 +53,7 @@ pub(super) fn audit(model: &Model<'_>, is_over: &dyn Fn() -> bool) -> Result<(),
     Ok(())
 }
 
-fn walk(model: &Model<'_>, rng: &mut Rng, first_values: &mut BTreeMap<Vec<u8>, Local>) -> Result<(), String> {
+fn walk(model: &Model<'_>, rng: &mut Rng, first_values: &mut BTreeMap<Vec<u8>, Local>) -> Result<(), ExhaustiveError> {
     let mut locals = (1..=model.settings.peers).map(|peer| model.unstarted(peer)).collect::<Result<Vec<_>, _>>()?;
     let mut in_flight = Vec::<(usize, Action)>::new();
     let mut calls = 0;
@@ -80,7 +81,8 @@ fn walk(model: &Model<'_>, rng: &mut Rng, first_values: &mut BTreeMap<Vec<u8>, L
         let (mut after, output) = model.step(&locals[peer], &action, &choice, 0)?;
         let (twin, twin_output) = model.step(&first_values[&keys[peer]], &action, &choice, 0)?;
         if (after.rest.key(), output.key()) != (twin.rest.key(), twin_output.key()) {
-            return Err(merged(peer, &format!("behave differently when it {}", action.describe(&locals[peer].rest))));
+            let difference = format!("behave differently when it {}", action.describe(&locals[peer].rest));
+            return Err(ExhaustiveError::MergedStates { peer: peer + 1, difference });
         }
         if output.panic.is_some() {
             break;
@@ -96,7 +98,8 @@ fn walk(model: &Model<'_>, rng: &mut Rng, first_values: &mut BTreeMap<Vec<u8>, L
         let twins = Locals::from_iter(keys.iter().map(|key| &first_values[key]));
         for property in &model.properties {
             if evaluate(model, property, &actual, peer) != evaluate(model, property, &twins, peer) {
-                return Err(merged(peer, &format!("differ for the property {}", property.name)));
+                let difference = format!("differ for the property {}", property.name);
+                return Err(ExhaustiveError::MergedStates { peer: peer + 1, difference });
             }
         }
     }
@@ -122,12 +125,4 @@ fn evaluate(
         _ => Ok(()),
     });
     (result.is_ok(), key)
-}
-
-fn merged(peer: usize, difference: &str) -> String {
-    format!(
-        "two states of peer {} serialize alike, but {difference}. The check would merge them. Serialize every field \
-         that matters (no #[serde(skip)]), show every field of a timer in its Debug, and keep handlers deterministic",
-        peer + 1
-    )
 }

@@ -6,6 +6,7 @@ use std::sync::{Mutex, MutexGuard};
 
 use rumormill_sim::catch_panic;
 
+use super::ExhaustiveError;
 use super::budgets::UNITS;
 use super::continuation::{Continuations, Unsettled};
 use super::space::{Id, Space, Stop};
@@ -210,7 +211,7 @@ impl<'s, 'a> Explorer<'s, 'a> {
                 let Some((number, words)) = lock(&shared.queue).pop() else { break };
                 interned = space.try_lock().map_or(interned, |space| space.bytes);
                 let end = match catch_panic(|| worker.expand(shared, number, words, is_over)) {
-                    Err(why) => Err(Stop::Invalid(format!("the check {why}"))),
+                    Err(why) => Err(Stop::Invalid(ExhaustiveError::Panic(why))),
                     Ok(Err(stop)) => Err(stop),
                     _ if interned + shared.visited.bytes() + shared.bytes.load(Relaxed) > memory_limit => Ok(MEMORY),
                     Ok(Ok(is_whole)) if !is_whole || is_over() => {

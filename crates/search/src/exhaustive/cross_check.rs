@@ -17,6 +17,7 @@ use rumormill_sim::steering::one;
 use rumormill_sim::subject::{Purpose, advance};
 use rumormill_sim::{Report, Settings, StopRule};
 
+use super::ExhaustiveError;
 use super::faults::{self, Need};
 use super::model::{Model, SAMPLES};
 use super::timing::{after_about, confirm};
@@ -40,7 +41,7 @@ const TIME_LIMIT: Duration = Duration::from_secs(3_600);
 const PERIOD_MIN: Duration = Duration::from_millis(50);
 
 /// Runs the search, unless the verdict claims nothing. A violation replaces the verdict's claims.
-pub(super) fn run(search: &Search<'_>, model: &Model<'_>, verdict: &mut Verdict) -> Result<(), String> {
+pub(super) fn run(search: &Search<'_>, model: &Model<'_>, verdict: &mut Verdict) -> Result<(), ExhaustiveError> {
     if verdict.held.is_empty() {
         return Ok(());
     }
@@ -51,12 +52,13 @@ pub(super) fn run(search: &Search<'_>, model: &Model<'_>, verdict: &mut Verdict)
         let settings = settings(model, extent.budgets, number);
         let run = trial.run(&settings)?;
         if number % REPEAT_EVERY == 0 && trial.run(&settings)?.report.digest != run.report.digest {
-            return Err(nondeterministic(settings.seed));
+            return Err(ExhaustiveError::Nondeterministic { seed: settings.seed });
         }
         verdict.cross_checks += 1;
         events += run.report.events;
         if let Some(violation) = trial.violation(&run)? {
-            let found = trial.confirm(run, &violation).ok_or_else(|| nondeterministic(settings.seed))?;
+            let found =
+                trial.confirm(run, &violation).ok_or(ExhaustiveError::Nondeterministic { seed: settings.seed })?;
             refute(verdict, extent, violation, found);
             break;
         }
@@ -65,14 +67,6 @@ pub(super) fn run(search: &Search<'_>, model: &Model<'_>, verdict: &mut Verdict)
         }
     }
     Ok(())
-}
-
-fn nondeterministic(seed: u64) -> String {
-    format!(
-        "the protocol is nondeterministic: two runs of seed {seed} differ, so its states cannot be enumerated. Take the \
-         time and random numbers from the context, and keep no state outside of the peer. A search of seeds shows the \
-         first event that differs"
-    )
 }
 
 fn refute(verdict: &mut Verdict, extent: Extent, Violation { property, text, .. }: Violation, found: Counterexample) {
@@ -177,7 +171,7 @@ struct Run {
 }
 
 impl Trial<'_> {
-    fn run(&self, settings: &Settings) -> Result<Run, String> {
+    fn run(&self, settings: &Settings) -> Result<Run, ExhaustiveError> {
         let exceeded_at = Cell::new(None);
         let is_too_long = after_about(RUN_EVENTS);
         let mut timeouts = 0;
@@ -201,10 +195,8 @@ impl Trial<'_> {
     }
 
     /// Returns a violation of the run that contradicts the claim.
-    fn violation(&self, run: &Run) -> Result<Option<Violation>, String> {
-        if let Some(why) = run.report.refusal() {
-            return Err(why.into());
-        }
+    fn violation(&self, run: &Run) -> Result<Option<Violation>, ExhaustiveError> {
+        run.report.check_accepted()?;
         // A peer that is down misses messages and requests, which wait for it in the model.
         let has_crashes = run.settings.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Crash { .. }));
         let ends_in_final_state = !has_crashes && run.exceeded_at.is_none() && faults::lasting(self.model).is_empty();

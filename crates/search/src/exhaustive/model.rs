@@ -11,7 +11,7 @@ use rumormill_sim::Settings;
 use rumormill_sim::peers::keys::Keys;
 use rumormill_sim::subject::Identify;
 
-use super::space::Stop;
+use super::ExhaustiveError;
 use crate::Subject;
 use crate::budgets::{BUDGET_MAX, Budgets};
 
@@ -73,14 +73,12 @@ pub(super) struct Role {
 }
 
 impl<'a> Model<'a> {
-    pub fn new(subject: &'a Subject, settings: Settings) -> Result<Self, String> {
+    pub fn new(subject: &'a Subject, settings: Settings) -> Result<Self, ExhaustiveError> {
         let (settings, config) = subject.configured(&settings)?;
-        let (clone, identify) = subject.clone.or(subject.copy).zip(subject.identify).ok_or(
-            "an exhaustive check must copy and compare states. That needs a Python protocol with handlers, or a Rust \
-             protocol that is Clone + Serialize and, as a program, calls serve_and_search. Search seeds instead",
-        )?;
+        let (clone, identify) =
+            subject.clone.or(subject.copy).zip(subject.identify).ok_or(ExhaustiveError::OpaqueState)?;
         if settings.peers > PEERS_MAX {
-            return Err(format!("an exhaustive check takes at most {PEERS_MAX} peers, not {}; try 3", settings.peers));
+            return Err(ExhaustiveError::TooManyPeers(settings.peers));
         }
         let mut model = Self {
             subject,
@@ -105,17 +103,20 @@ impl<'a> Model<'a> {
         };
         model.read_plan()?;
         model.select_properties();
-        model.is_remote = identify(&model.new_state(1, 0))?.inputs.is_some();
+        model.is_remote = identify(&model.new_state(1, 0)).map_err(ExhaustiveError::Unidentified)?.inputs.is_some();
         for peer in 1..=model.settings.peers {
-            let key = |incarnation| identify(&model.new_state(peer, incarnation)).map(|identity| identity.key);
-            let incarnations = 0..if model.has_random_init { 0 } else { SEEDS_COMPARED };
-            let keys = incarnations.map(key).collect::<Result<BTreeSet<_>, _>>()?;
+            let incarnations = if model.has_random_init { 0 } else { SEEDS_COMPARED };
+            let mut keys = BTreeSet::new();
+            for incarnation in 0..incarnations {
+                let state = model.new_state(peer, incarnation);
+                keys.insert(identify(&state).map_err(ExhaustiveError::Unidentified)?.key);
+            }
             model.has_random_init |= keys.len() > 1;
         }
         Ok(model)
     }
 
-    fn read_plan(&mut self) -> Result<(), String> {
+    fn read_plan(&mut self) -> Result<(), ExhaustiveError> {
         let Settings { seed, peers, ref plan, .. } = self.settings;
         for timed in plan.schedule() {
             match &timed.fault {
@@ -128,13 +129,7 @@ impl<'a> Model<'a> {
                 Fault::Request { text, .. } if !timed.fault.is_adaptive() => {
                     self.first_id = self.first_id.max(super::history::id_of(text).map_or(0, |id| id.saturating_add(1)));
                 }
-                Fault::Sessions { .. } => {
-                    return Err(
-                        "an exhaustive check reorders and loses single messages, so it cannot model sessions; \
-                                remove them from the plan, or search seeds instead"
-                            .into(),
-                    );
-                }
+                Fault::Sessions { .. } => return Err(ExhaustiveError::Sessions),
                 _ => {}
             }
         }
@@ -216,18 +211,18 @@ impl<'a> Model<'a> {
     }
 
     /// Validates the budgets that a user has given.
-    pub fn applicable(&self, budgets: Budgets) -> Result<Budgets, Stop> {
+    pub fn applicable(&self, budgets: Budgets) -> Result<Budgets, ExhaustiveError> {
         let why = match self.spendable() {
             _ if budgets.to_array().iter().any(|count| *count > BUDGET_MAX) => "a budget is at most 30",
             [_, false, ..] if budgets.crashes > 0 => "the nemesis lets no peer crash; set the budget of crashes to 0",
             [.., false] if budgets.operations > 0 => "the protocol has no workload; set the budget of operations to 0",
             _ => return Ok(budgets),
         };
-        Err(Stop::Invalid(format!("{budgets}: {why}")))
+        Err(ExhaustiveError::Budgets { budgets, why })
     }
 
     /// Returns the texts that a client may draw for the operation with this index, and whether they are only a sample.
-    pub fn operations(&self, index: u32) -> Result<(BTreeSet<String>, bool), String> {
+    pub fn operations(&self, index: u32) -> Result<(BTreeSet<String>, bool), ExhaustiveError> {
         let mut drawn = (0..SAMPLES).filter_map(|sample| self.draw(index, sample));
         let Some(all) = Dynamic::list_operations(&self.config, self.first_id.saturating_add(index.into())) else {
             let mut texts = BTreeSet::new();
@@ -239,9 +234,7 @@ impl<'a> Model<'a> {
             return Ok((texts, true));
         };
         match drawn.find(|text| !all.contains(text)) {
-            Some(text) => {
-                Err(format!("Launch::operation drew {text}, which Launch::all_operations lacks; add it there"))
-            }
+            Some(text) => Err(ExhaustiveError::UnlistedOperation(text)),
             None => Ok((all.into_iter().collect(), false)),
         }
     }

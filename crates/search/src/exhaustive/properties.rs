@@ -9,7 +9,9 @@ use rumormill_core::facts::Complaint;
 use rumormill_core::property::{Evidence, Invariant, Peer, Peers, Rule, World};
 use rumormill_core::rng::mix;
 use rumormill_sim::monitor::checked;
+use rumormill_sim::subject::RunError;
 
+use super::ExhaustiveError;
 use super::history;
 use super::model::Model;
 use super::space::{Id, Item, Space, Stop, VIOLATION, index, owner};
@@ -83,10 +85,10 @@ impl Space<'_> {
         self.intern(format!("v{name} {why}").into(), 0, || Item::Violation(name, why.into())) | VIOLATION
     }
 
-    pub fn intern_memory(&mut self, invariants: Vec<Box<dyn Invariant<Dynamic>>>) -> Result<Id, String> {
+    pub fn intern_memory(&mut self, invariants: Vec<Box<dyn Invariant<Dynamic>>>) -> Result<Id, ExhaustiveError> {
         let keys: Option<Vec<_>> = invariants.iter().map(|invariant| invariant.key()).collect();
         let key = keys.and_then(|keys| postcard::serialize_with_flavor(&keys, vec![b'i']).ok());
-        let key = key.ok_or("the state of a stateful property cannot be serialized or copied; keep only data in it")?;
+        let key = key.ok_or(ExhaustiveError::OpaqueProperty)?;
         Ok(self.intern(key, 0, || Item::Memory(invariants)))
     }
 
@@ -94,9 +96,8 @@ impl Space<'_> {
     pub fn ask(&mut self, question: Question, ids: &[Id]) -> Result<Id, Stop> {
         let all = self.symmetry.images_of(ids);
         let answers = all.iter().map(|ids| self.answer(question, ids)).collect::<Result<Vec<_>, _>>()?;
-        self.symmetry.relate(&answers).map(|()| answers[0]).ok_or_else(|| {
-            Stop::Invalid("the peers are not interchangeable: a property tells them apart; remove the symmetry".into())
-        })
+        self.symmetry.relate(&answers).ok_or(ExhaustiveError::AsymmetricProperty)?;
+        Ok(answers[0])
     }
 
     pub fn answer(&mut self, question: Question, ids: &[Id]) -> Result<Id, Stop> {
@@ -105,7 +106,9 @@ impl Space<'_> {
             return Ok(*answer);
         }
         let answer = match self.evaluate(question, ids)? {
-            Err((_, Complaint::Refused(refusal))) => return Err(Stop::Invalid(refusal.why().into())),
+            Err((_, Complaint::Refused(refusal))) => {
+                return Err(Stop::Invalid(RunError::Refused(refusal.why().into()).into()));
+            }
             Err((name, Complaint::Undecided(_))) => {
                 return Err(Stop::Unchecked(name, "its checker could not decide a history"));
             }

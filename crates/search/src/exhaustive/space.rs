@@ -8,6 +8,7 @@ use rumormill_core::dynamic::{Dynamic, Message};
 use rumormill_core::property::{Invariant, Rule};
 use rumormill_sim::peers::{FixedState, Sparse};
 
+use super::ExhaustiveError;
 use super::budgets::{CRASH, DOWN, OPERATION, TIMEOUT};
 use super::draws::Draws;
 use super::history::Entry;
@@ -51,12 +52,12 @@ pub(super) enum Stop {
     ReadsClock,
     /// It must begin again without this property, for this reason.
     Unchecked(&'static str, &'static str),
-    Invalid(String),
+    Invalid(ExhaustiveError),
 }
 
-impl From<String> for Stop {
-    fn from(why: String) -> Self {
-        Self::Invalid(why)
+impl From<ExhaustiveError> for Stop {
+    fn from(error: ExhaustiveError) -> Self {
+        Self::Invalid(error)
     }
 }
 
@@ -225,18 +226,14 @@ impl<'a> Space<'a> {
         Ok(&self.outcomes[&key(local, event)])
     }
 
-    fn asymmetry(&self, local: Id, event: u32) -> String {
+    fn asymmetry(&self, local: Id, event: u32) -> ExhaustiveError {
         let input = match self.items.get(index(event)).filter(|_| event < OWN) {
             Some(Item::Message(from, message)) => {
                 format!("{} from peer {from}", rumormill_sim::recording::text_of(message))
             }
             _ => "a start, a timer, a request or a crash".into(),
         };
-        format!(
-            "the peers are not interchangeable: peer {} handles {input} differently once they are renumbered. Ids that \
-             are compared by order break a symmetry; remove it, or name other peers",
-            owner(local) + 1
-        )
+        ExhaustiveError::AsymmetricHandler { peer: owner(local) + 1, input }
     }
 
     fn compute(&mut self, local: Id, event: u32) -> Result<Vec<Outcome>, Stop> {

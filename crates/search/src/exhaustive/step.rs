@@ -14,9 +14,10 @@ use rumormill_sim::peers::disk::{Disk, Write};
 use rumormill_sim::peers::targets::Targets;
 use rumormill_sim::recording::{Kinds, text_of};
 use rumormill_sim::shard::buffer::{Effect, EffectBuffer, ShardHost};
-use rumormill_sim::subject::Identity;
+use rumormill_sim::subject::{Identity, RunError};
 use serde::Serialize;
 
+use super::ExhaustiveError;
 use super::draws::Draw;
 use super::history::{Entry, Phase, id_of};
 use super::model::Model;
@@ -163,9 +164,9 @@ impl Model<'_> {
         Dynamic::new_peer(&self.config, Init::new(seat, PeerId(peer.into()), self.settings.seed, incarnation))
     }
 
-    pub fn unstarted(&self, peer: u32) -> Result<Local, String> {
+    pub fn unstarted(&self, peer: u32) -> Result<Local, ExhaustiveError> {
         let state = self.new_state(peer, 0);
-        let state_key = (self.identify)(&state)?.key;
+        let state_key = (self.identify)(&state).map_err(ExhaustiveError::Unidentified)?.key;
         let status = Status::Unstarted;
         Ok(Local {
             state,
@@ -203,7 +204,13 @@ impl Model<'_> {
     }
 
     /// Applies an action to a copy of a peer, whose clock is set forward by `skew`. Its writes are left pending.
-    pub fn step(&self, local: &Local, action: &Action, choice: &Choice, skew: u64) -> Result<(Local, Output), String> {
+    pub fn step(
+        &self,
+        local: &Local,
+        action: &Action,
+        choice: &Choice,
+        skew: u64,
+    ) -> Result<(Local, Output), ExhaustiveError> {
         let mut rest = local.rest.clone();
         let mut output = Output::default();
         rest.flush(choice.durable);
@@ -253,12 +260,13 @@ impl Model<'_> {
         };
         let effects = self.activate(&rest, choice, skew, &mut output, handler);
         match &output.panic {
-            Some(Complaint::Refused(refusal)) => return Err(refusal.why().into()),
+            Some(Complaint::Refused(refusal)) => return Err(RunError::Refused(refusal.why().into()).into()),
             Some(_) => return Ok((Local { state, rest }, output)),
             None => {}
         }
         self.apply(effects, &mut rest, &mut output)?;
-        let Identity { key, incomplete, inputs, draws, is_pending } = (self.identify)(&state)?;
+        let Identity { key, incomplete, inputs, draws, is_pending } =
+            (self.identify)(&state).map_err(ExhaustiveError::Unidentified)?;
         rest.timers.retain(|timer| is_pending.as_ref().is_none_or(|is_pending| is_pending(&timer.timer)));
         rest.timers.sort_by(|one, other| (&one.text, one.deadline).cmp(&(&other.text, other.deadline)));
         (output.has_drawn, output.has_read_clock) = inputs.unwrap_or((output.has_drawn, output.has_read_clock));
@@ -325,7 +333,12 @@ impl Model<'_> {
         effects
     }
 
-    fn apply(&self, effects: Vec<Effect<Dynamic>>, rest: &mut Rest, output: &mut Output) -> Result<(), String> {
+    fn apply(
+        &self,
+        effects: Vec<Effect<Dynamic>>,
+        rest: &mut Rest,
+        output: &mut Output,
+    ) -> Result<(), ExhaustiveError> {
         if effects.iter().any(|effect| matches!(effect, Effect::Observe(seen) if seen.kind == Kind::Crashed)) {
             rest.stop(Status::Halted);
             return Ok(());
@@ -367,12 +380,14 @@ impl Model<'_> {
     }
 
     /// Returns the message as its receiver decodes it, so that its bytes identify it.
-    fn through_codec(&self, message: Message) -> Result<Message, String> {
+    fn through_codec(&self, message: Message) -> Result<Message, ExhaustiveError> {
         let mut bytes = Vec::new();
         message.encode(&mut bytes);
         match Dynamic::decode_message(&self.config, &bytes) {
             Err(WireError::NoCodec) => Ok(message),
-            decoded => decoded.map_err(|error| format!("{} does not survive its codec: {error}", text_of(&message))),
+            decoded => {
+                decoded.map_err(|error| ExhaustiveError::Codec { message: text_of(&message), why: error.to_string() })
+            }
         }
     }
 }

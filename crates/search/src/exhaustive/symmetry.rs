@@ -7,10 +7,11 @@ use std::collections::BTreeSet;
 
 use rumormill_sim::peers::Sparse;
 
+use super::ExhaustiveError;
 use super::space::{Edge, Id, Outcome, VIOLATION, index, owner};
 
 /// The most renumberings: those of five peers.
-const ORDER_MAX: usize = 120;
+pub const ORDER_MAX: usize = 120;
 
 pub(super) struct Symmetry {
     /// The renumberings, of peers from 0. The first is the identity.
@@ -23,14 +24,12 @@ pub(super) struct Symmetry {
 }
 
 impl Symmetry {
-    pub fn new(groups: &[Vec<u32>], peers: u32) -> Result<Self, String> {
+    pub fn new(groups: &[Vec<u32>], peers: u32) -> Result<Self, ExhaustiveError> {
         let mut permutations = vec![Vec::from_iter(0..peers as usize)];
         let mut named = BTreeSet::new();
         for group in groups {
             if group.len() < 2 || group.iter().any(|peer| !(1..=peers).contains(peer) || !named.insert(*peer)) {
-                return Err(format!(
-                    "the symmetry {group:?} needs two or more peers from 1 to {peers}, each named once"
-                ));
+                return Err(ExhaustiveError::InvalidSymmetry { group: group.clone(), peers });
             }
             for (count, &new) in group.iter().enumerate() {
                 let swapped = |(old, mut permutation): (&u32, Vec<usize>)| {
@@ -42,9 +41,7 @@ impl Symmetry {
                     .flat_map(|old| permutations.iter().map(move |permutation| (old, permutation.clone())));
                 permutations.extend(Vec::from_iter(more.map(swapped)));
                 if permutations.len() > ORDER_MAX {
-                    return Err(format!(
-                        "the symmetry allows more than {ORDER_MAX} renumberings; name at most five peers"
-                    ));
+                    return Err(ExhaustiveError::LargeSymmetry);
                 }
             }
         }

@@ -261,7 +261,9 @@ pub(crate) fn serve(subject: &Subject, request: &str, exchange: Exchange<'_>) ->
         Task::Run => Output::Findings(search.run().into()),
         Task::RunPart(seeds) => Output::Part(search.run_part(seeds).into()),
         Task::Merge(parts) => Output::Findings(search.merge(parts).into()),
-        Task::Exhaust(options) => Output::Verdict(exhaustive::run(&search, &options).into()),
+        Task::Exhaust(options) => {
+            Output::Verdict(Box::new(exhaustive::run(&search, &options).map_err(|error| error.to_string())))
+        }
     };
     lock(&reporter).report(None);
     serde_json::to_string(&FromChild::Done(output))

@@ -12,6 +12,7 @@ use rumormill_core::Instant;
 use rumormill_core::plan::Plan;
 use rumormill_sim::engine::{CheckedEngine, Control};
 use rumormill_sim::recoveries::remove_redundant_recoveries;
+use rumormill_sim::subject::RunError;
 use rumormill_sim::subject::liveness::without_faults;
 use rumormill_sim::subject::variation::fails_like;
 use rumormill_sim::subject::{advance, guarded, reason};
@@ -177,7 +178,7 @@ impl Shrinker<'_> {
         &mut self,
         shared: Duration,
         until: Instant,
-        start: impl FnOnce() -> Result<Box<CheckedEngine>, String>,
+        start: impl FnOnce() -> Result<Box<CheckedEngine>, RunError>,
     ) -> Option<Box<CheckedEngine>> {
         if self.is_exhausted() {
             return None;

@@ -8,6 +8,7 @@ use rumormill_sim::director::Style;
 use rumormill_sim::engine::{CheckedEngine, Control};
 use rumormill_sim::recoveries::remove_redundant_recoveries;
 use rumormill_sim::shard::activity::names_of;
+use rumormill_sim::subject::RunError;
 use rumormill_sim::subject::liveness::is_liveness_failure;
 use rumormill_sim::subject::{Purpose, advance, guarded, reason, with_grace};
 use rumormill_sim::{Report, Settings};
@@ -40,7 +41,7 @@ pub(crate) fn confirm(
     let seed = failed.settings.seed;
     match guarded(|| confirmation.run(failed)) {
         Ok(finding) => finding,
-        Err(text) => Finding::Invalid { seed, text },
+        Err(error) => Finding::Invalid { seed, text: error.to_string() },
     }
 }
 
@@ -59,16 +60,14 @@ struct Confirmation<'a> {
 
 impl<'a> Confirmation<'a> {
     /// Replays, shrinks and explains a failure. An error says why the run is invalid.
-    fn run(&self, failed: FailedRun) -> Result<Finding, String> {
+    fn run(&self, failed: FailedRun) -> Result<Finding, RunError> {
         let subject = &self.search.subject;
         let mut replay = with_names(subject.start_cold(&failed.settings, Purpose::Audit)?);
         if advance(&mut replay, Instant::MAX, &mut |_| {}, &with_grace(&|| self.must_stop())).is_none() {
             return Ok(Finding::Counterexample(Counterexample::as_found(subject, failed).into()));
         }
         let report = replay.report();
-        if let Some(why) = report.refusal() {
-            return Err(why.into());
-        }
+        report.check_accepted()?;
         let original_digest = failed.report.digest;
         if report.digest != original_digest || report.outcome == Outcome::Completed {
             return Ok(self.nondeterminism(failed.settings.seed, &failed.settings));
@@ -123,13 +122,11 @@ impl<'a> Confirmation<'a> {
     }
 
     /// Whether the shrunk run has the same digest from a cold start. If the search is cancelled, that is assumed.
-    fn repeats_cold(&self, settings: &Settings, report: &Report) -> Result<bool, String> {
+    fn repeats_cold(&self, settings: &Settings, report: &Report) -> Result<bool, RunError> {
         let mut run = self.search.subject.start_cold(settings, Purpose::Audit)?;
         let is_cancelled = advance(&mut run, Instant::MAX, &mut |_| {}, &|| self.search.is_cancelled()).is_none();
         let cold = run.report();
-        if let Some(why) = cold.refusal() {
-            return Err(why.into());
-        }
+        cold.check_accepted()?;
         Ok(is_cancelled || cold.digest == report.digest)
     }
 

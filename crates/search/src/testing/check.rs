@@ -13,7 +13,7 @@ use crate::verification::{CONFIDENCE, Goal};
 use crate::{Case, Counterexample, Finding, Findings, Gap, Search};
 use rumormill_sim::engine::Control;
 use rumormill_sim::evidence::{Assessment, Inconclusive, Summary};
-use rumormill_sim::subject::{Purpose, Subject, advance, guarded, reason};
+use rumormill_sim::subject::{Purpose, RunError, Subject, advance, guarded, reason};
 use rumormill_sim::{Report, Settings};
 
 impl Search<'_> {
@@ -68,7 +68,7 @@ impl Exhaustive<'_> {
     pub fn check(&self) -> Result<Verdict, Failure> {
         let Search { subject, folder, .. } = &self.search;
         serve_if_requested(subject);
-        let verdict = self.run().map_err(Failure::NotProved)?;
+        let verdict = self.run().map_err(|error| Failure::NotProved(error.to_string()))?;
         if verdict.is_pass() {
             return Ok(verdict);
         }
@@ -84,8 +84,8 @@ impl Exhaustive<'_> {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ReplayError {
     /// The saved run fails, or cannot start.
-    #[error("{explanation}{saved}")]
-    StillFails { explanation: String, saved: String },
+    #[error("{failure}{saved}")]
+    StillFails { failure: RunFailure, saved: String },
     /// The saved run could not be judged.
     #[error("inconclusive: {0}")]
     Undecided(Inconclusive),
@@ -101,9 +101,9 @@ impl Case {
     /// Runs the case and, if it passes, its neighbours and a new search. Explains the first run that fails.
     pub(super) fn replay(self, subject: Subject) -> Result<Report, ReplayError> {
         let settings = self.settings();
-        let (report, assessment) = match run_and_assess(&subject, &settings) {
+        let (report, assessment) = match run(&subject, &settings) {
             Ok(passed) => passed,
-            Err(explanation) => return Err(ReplayError::StillFails { explanation, saved: self.save(None, &subject) }),
+            Err(failure) => return Err(ReplayError::StillFails { failure, saved: self.save(None, &subject) }),
         };
         if let Some(why) = assessment.gaps.into_iter().find(|why| why.gap == Gap::Undecided) {
             return Err(ReplayError::Undecided(why));
@@ -138,32 +138,38 @@ impl Case {
     }
 }
 
-/// Runs a subject with these settings once.
-///
-/// # Errors
-/// When the run fails or cannot start. The text includes an explanation.
-pub fn run(subject: &Subject, settings: &Settings) -> Result<Report, String> {
-    run_and_assess(subject, settings).map(|(report, _)| report)
+/// Why a single run does not pass.
+#[derive(Debug, thiserror::Error)]
+pub enum RunFailure {
+    /// The run has no verdict.
+    #[error(transparent)]
+    Invalid(#[from] RunError),
+    /// The run fails, with this explanation.
+    #[error("{0}")]
+    Failed(String),
 }
 
-/// Runs a subject with these settings once, and judges the evidence of a run that passes. Fails as [`run`] does.
-pub fn run_and_assess(subject: &Subject, settings: &Settings) -> Result<(Report, Assessment), String> {
-    guarded(|| {
-        let mut run = subject.start_cold(settings, Purpose::Audit)?;
-        run.shards[0].activity = Some(Box::default());
-        advance(&mut run, Instant::MAX, &mut |_| {}, &|| false);
-        let report = run.report();
-        if let Some(why) = report.refusal() {
-            return Err(why.into());
-        }
-        if report.outcome == Outcome::Completed {
-            return Ok((report, Assessment::of(&*run)));
-        }
-        let reason = reason(&run);
-        drop(run);
-        let found = Counterexample::of(subject, settings.clone(), report, &|| false);
-        Err(Counterexample { reason, ..found }.tell(""))
-    })
+/// Runs a subject with these settings once, and judges the evidence of a run that passes.
+///
+/// # Errors
+/// When the run fails or cannot start.
+pub fn run(subject: &Subject, settings: &Settings) -> Result<(Report, Assessment), RunFailure> {
+    guarded(|| Ok(run_and_explain(subject, settings)))?
+}
+
+fn run_and_explain(subject: &Subject, settings: &Settings) -> Result<(Report, Assessment), RunFailure> {
+    let mut run = subject.start_cold(settings, Purpose::Audit)?;
+    run.shards[0].activity = Some(Box::default());
+    advance(&mut run, Instant::MAX, &mut |_| {}, &|| false);
+    let report = run.report();
+    report.check_accepted()?;
+    if report.outcome == Outcome::Completed {
+        return Ok((report, Assessment::of(&*run)));
+    }
+    let reason = reason(&run);
+    drop(run);
+    let found = Counterexample::of(subject, settings.clone(), report, &|| false);
+    Err(RunFailure::Failed(Counterexample { reason, ..found }.tell("")))
 }
 
 /// If this process was started by a `CargoTest::command` for this subject, serves the protocol and exits.

@@ -7,6 +7,7 @@ use rumormill_core::Instant;
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::trace::{Event, EventId, Kind};
 
+use super::RunError;
 use super::{Purpose, Subject, advance, guarded};
 use crate::Settings;
 use crate::engine::Control;
@@ -63,17 +64,14 @@ impl Subject {
         settings: &Settings,
         sink: &mut dyn FnMut(&Event),
         is_cancelled: &dyn Fn() -> bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), RunError> {
         let (sender, receiver) = channel();
         let mut texts = TextReceiver { receiver, pending: BTreeMap::new() };
         guarded(|| {
             let mut run = self.start(settings, Purpose::Record)?;
             run.shards[0].observer = Some(Box::new(TextSender(sender)));
             advance(&mut run, Instant::MAX, &mut |event| texts.forward(event, sink), is_cancelled);
-            match run.report().refusal() {
-                Some(why) => Err(why.into()),
-                None => Ok(()),
-            }
+            run.report().check_accepted()
         })
     }
 }

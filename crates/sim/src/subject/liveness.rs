@@ -7,6 +7,7 @@ use rumormill_core::facts::Symptom;
 use rumormill_core::plan::Conditions;
 use rumormill_core::{Instant, Outcome};
 
+use super::RunError;
 use super::{Purpose, Subject, advance_within, guarded};
 use crate::engine::{CheckedEngine, Control};
 use crate::recoveries::is_input;
@@ -98,7 +99,7 @@ impl Prefixes<'_> {
     }
 
     /// Advances the run of `settings` to `time`, and returns whether it would violate the property if it ended there.
-    fn is_violated_at(&self, run: &mut CheckedEngine, settings: &Settings, time: Duration) -> Result<bool, String> {
+    fn is_violated_at(&self, run: &mut CheckedEngine, settings: &Settings, time: Duration) -> Result<bool, RunError> {
         if let Some(is_violated) = self.verdict(run, Instant::ZERO + time) {
             return Ok(is_violated);
         }
@@ -107,7 +108,7 @@ impl Prefixes<'_> {
         Ok(self.verdict(&mut short, Instant::MAX) == Some(true))
     }
 
-    fn start(&self, settings: &Settings) -> Result<Box<CheckedEngine>, String> {
+    fn start(&self, settings: &Settings) -> Result<Box<CheckedEngine>, RunError> {
         let mut run = self.subject.start(settings, Purpose::Audit)?;
         self.subject.check_only(&mut run, self.property, false);
         Ok(run)
