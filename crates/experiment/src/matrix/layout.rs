@@ -14,6 +14,9 @@ pub(super) struct Grid {
 }
 
 pub(super) fn grid(mut rows: Vec<Row>) -> Result<Grid, String> {
+    if let Some(edges) = named_edges(&rows) {
+        return list(&edges?);
+    }
     let has_number = |row: &Row| row.cells.iter().any(|cell| matches!(cell, Cell::Number(_)));
     // Detect title rows. They are mostly words, but may contain a number such as a year.
     let is_prose = |row: &Row| {
@@ -41,9 +44,52 @@ pub(super) fn grid(mut rows: Vec<Row>) -> Result<Grid, String> {
     if is_list(&rows) { list(&rows) } else { matrix(rows, &header) }
 }
 
+/// Returns the rows of an edge list whose header names the columns `from`, `to` and `time`, reduced to those columns.
+fn named_edges(rows: &[Row]) -> Option<Result<Vec<Row>, String>> {
+    for (index, header) in rows.iter().enumerate() {
+        let [Some(from), Some(to), Some(time)] = ["from", "to", "time"].map(|name| column_named(header, name)) else {
+            continue;
+        };
+        // Notes below the table are narrower or wider than it.
+        let mut body = &rows[index + 1..];
+        while let [rest @ .., last] = body
+            && last.cells.len() != header.cells.len()
+            && !matches!(last.cells.get(time), Some(Cell::Number(_)))
+        {
+            body = rest;
+        }
+        // The title of a matrix whose cells are separated by spaces can have these words too.
+        if !body.iter().all(|row| could_be_matrix_row(row, body.len())) {
+            return Some(body.iter().map(|row| edge(row, [from, to, time])).collect());
+        }
+    }
+    None
+}
+
+fn could_be_matrix_row(row: &Row, sites: usize) -> bool {
+    let times = row.cells.iter().filter(|cell| cell.text().is_none()).count();
+    times == sites && row.cells.len() - times <= 1
+}
+
+fn column_named(header: &Row, name: &str) -> Option<usize> {
+    header.cells.iter().position(|cell| cell.text().is_some_and(|text| text.eq_ignore_ascii_case(name)))
+}
+
+/// Reduces a row to the cells of its two sites and its time.
+fn edge(row: &Row, columns: [usize; 3]) -> Result<Row, String> {
+    let cells = columns.map(|column| row.cells.get(column).cloned().unwrap_or(Cell::Empty));
+    if !cells[..2].iter().all(is_site) {
+        return Err(format!("line {}: the columns from and to must each name a site", row.line));
+    }
+    Ok(Row { line: row.line, cells: cells.into() })
+}
+
+fn is_site(cell: &Cell) -> bool {
+    cell.text().is_some() || cell.integer().is_some()
+}
+
 /// Whether the file is an edge list, with rows of the form `from, to, time`.
 fn is_list(rows: &[Row]) -> bool {
-    let is_site = |cell: &Cell| cell.text().is_some() || cell.integer().is_some();
     if !rows.iter().all(|row| matches!(&row.cells[..], [from, to, _] if is_site(from) && is_site(to))) {
         return false;
     }
