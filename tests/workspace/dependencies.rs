@@ -9,12 +9,13 @@ use serde_json::Value;
 use crate::code::{files, root};
 
 /// The workbench's crates, and which of the others each may depend on.
-const WORKBENCH: [(&str, &[&str]); 21] = [
+const WORKBENCH: [(&str, &[&str]); 22] = [
     ("core", &[]),
     ("check", &["core"]),
     ("sim", &["core", "check"]),
     ("explain", &["core", "check", "sim"]),
-    ("search", &["core", "check", "sim", "explain"]),
+    ("exhaustive", &["core", "check", "sim"]),
+    ("search", &["core", "check", "sim", "explain", "exhaustive"]),
     ("assert", &[]),
     ("kernel", &["core"]),
     ("tokio", &["assert", "core", "check", "sim", "search", "kernel", "supervisor"]),
@@ -66,7 +67,7 @@ const WORKBENCH: [(&str, &[&str]); 21] = [
     ),
 ];
 
-const SDK: [&str; 5] = ["core", "check", "sim", "explain", "search"];
+const SDK: [&str; 6] = ["core", "check", "sim", "explain", "exhaustive", "search"];
 
 /// The only dependency between systems: the store orders its forced updates with Raft.
 const EMBEDDED: (&str, &str) = ("systems/store/protocol", "systems/raft/protocol");

@@ -37,14 +37,15 @@ const BANNED: [(&str, &str); 29] = [
 ];
 
 /// Permitted uses that cannot affect a run's determinism, as pairs of file and banned identifier.
-const ALLOWED: [(&str, &str); 14] = [
+const ALLOWED: [(&str, &str); 15] = [
     ("crates/sim/src/engine/threads.rs", "std::thread"),
     ("crates/sim/src/explore.rs", "std::thread"),
     ("crates/search/src/testing/check.rs", "println!("),
     ("crates/search/src/case.rs", "std::fs"),
     ("crates/search/src/counterexample.rs", "std::env::var"),
     ("crates/search/src/kept.rs", "std::fs"),
-    ("crates/search/src/exhaustive/breadth_first.rs", "std::thread"),
+    ("crates/exhaustive/src/lib.rs", "std::time::Instant"),
+    ("crates/exhaustive/src/breadth_first.rs", "std::thread"),
     ("crates/search/src/pipeline/remote.rs", "std::time::Instant"),
     ("crates/search/src/deadline.rs", "std::time::Instant"),
     ("crates/search/src/rounds.rs", "std::time::Instant"),
@@ -97,8 +98,9 @@ fn expand(statement: &str) -> String {
 fn the_sdk_and_the_protocols_are_deterministic() {
     let mut found = Vec::new();
     let protocols = packages().into_iter().map(|(folder, _)| folder).filter(|folder| folder.ends_with("/protocol"));
-    let crates =
-        protocols.chain(["core", "check", "sim", "explain", "search", "kernel"].map(|name| format!("crates/{name}")));
+    let crates = protocols.chain(
+        ["core", "check", "sim", "explain", "exhaustive", "search", "kernel"].map(|name| format!("crates/{name}")),
+    );
     for folder in crates.map(|folder| format!("{folder}/src")).chain(["examples".into()]) {
         for file in files(&folder, &[".rs"]) {
             if file.ends_with("tests.rs") || file.components().any(|part| part.as_os_str() == "tests") {

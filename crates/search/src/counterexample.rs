@@ -92,6 +92,12 @@ impl fmt::Display for Tally {
     }
 }
 
+impl AsRef<Explanation> for Counterexample {
+    fn as_ref(&self) -> &Explanation {
+        &self.story
+    }
+}
+
 impl Counterexample {
     /// Explains a failing run.
     pub(crate) fn of(subject: &Subject, settings: Settings, report: Report, is_cancelled: &dyn Fn() -> bool) -> Self {

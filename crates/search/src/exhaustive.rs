@@ -1,51 +1,18 @@
-//! Checks every execution of a small case, in a model without time. See `docs/run/exhaustive.md`.
-//!
-//! A peer's states, the messages and the properties' own states are interned, so a global state is a short vector of
-//! ids. Handlers and properties run once for each distinct input, and the breadth-first search only combines their results.
-//!
-//! `step.rs` runs one handler without time, on the shard's effect buffer and host. `space.rs` interns and memoizes the
-//! results behind one lock, and each thread copies them (`successors.rs`). A fingerprint is a sum over a state's parts,
-//! so a successor's costs a few additions. `timing.rs` turns a path into a plan, and only a run of the simulator counts
-//! as its confirmation. `continuation.rs` follows the executions that a budget cuts off, `limits.rs` decides what keeps
-//! a result from being a proof, and `cross_check.rs` tests it in the simulator. In Python, `_exhaustive.py` refuses a
-//! protocol that depends on more than its keys show.
+//! Runs an exhaustive check with the limits and callbacks of a search, and explains its counterexample.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
+use rumormill_exhaustive::{Check, ExhaustiveError, Options, ViolatingRun};
 use rumormill_sim::subject::guarded;
 use rumormill_sim::{Settings, Simulate};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
-use crate::{Budgets, Gap, Search, Subject, rounds};
-use breadth_first::{End, Explorer};
-use model::Model;
-use space::{Space, Stop};
+use crate::part::FailedRun;
+use crate::{Budgets, Counterexample, Gap, Progress, Search, Subject, rounds};
 
-mod audit;
-mod breadth_first;
-mod budgets;
-mod continuation;
-mod cross_check;
-mod draws;
-mod error;
-mod faults;
-mod history;
-mod limits;
-mod model;
-mod probes;
-mod properties;
-mod space;
-mod step;
-mod successors;
-mod symmetry;
-mod timing;
-mod verdict;
-mod visited;
-mod wording;
-
-pub use error::ExhaustiveError;
-pub use verdict::{Counterpath, Extent, Verdict};
+/// The result of an exhaustive check.
+pub type Verdict = rumormill_exhaustive::Verdict<Counterexample>;
 
 /// The time budget of a check that raises its budgets, unless it is given another.
 pub const TIME_BUDGET: Duration = Duration::from_secs(30);
@@ -66,13 +33,6 @@ const MEMORY_LIMIT: u64 = 2_000_000_000;
 pub struct Exhaustive<'a> {
     pub(crate) search: Search<'a>,
     pub(crate) options: Options,
-}
-
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Options {
-    budgets: Option<Budgets>,
-    symmetry: Vec<Vec<u32>>,
-    memory_limit: u64,
 }
 
 impl<'a> Exhaustive<'a> {
@@ -154,61 +114,24 @@ pub(crate) fn run(search: &Search<'_>, options: &Options) -> Result<Verdict, Exh
     guarded(|| Ok(check(search, options)))?
 }
 
-/// Checks the model, and begins again whenever the protocol turns out to need another.
 fn check(search: &Search<'_>, options: &Options) -> Result<Verdict, ExhaustiveError> {
     let default_time = if options.budgets.is_none() { Some(TIME_BUDGET) } else { None };
-    let is_over = rounds::deadline(search, search.time_budget.or(default_time));
-    let mut model = Model::new(&search.subject, search.settings_of(*search.seeds.start()))?;
-    loop {
-        audit::audit(&model, &is_over)?;
-        match Space::new(&model, &options.symmetry).and_then(|space| raise(search, options, space, &is_over)) {
-            Ok(verdict) => return Ok(verdict),
-            Err(Stop::ReadsClock) => model.is_timed = true,
-            Err(Stop::Unchecked(name, why)) => {
-                model.properties.retain(|property| property.name != name);
-                model.unchecked.push((name, why));
-            }
-            Err(Stop::Invalid(error)) => return Err(error),
-        }
-    }
+    let check = Check {
+        subject: &search.subject,
+        options,
+        threads: search.threads,
+        allowed: &search.allowed,
+        progress: &|budgets, states, depth| (search.progress)(Progress::Exhausting { budgets, states, depth }),
+        is_cancelled: &|| search.is_cancelled(),
+        is_over: &rounds::deadline(search, search.time_budget.or(default_time)),
+        step_time: search.step_time(),
+    };
+    let verdict = check.run(search.settings_of(*search.seeds.start()))?;
+    Ok(verdict.map_counterexample(|run| explained(search, run)))
 }
 
-/// Explores the given budgets, or else ever larger ones.
-fn raise(
-    search: &Search<'_>,
-    options: &Options,
-    space: Space<'_>,
-    is_over: &(dyn Fn() -> bool + Sync),
-) -> Result<Verdict, Stop> {
-    let model = space.model;
-    let space = std::sync::Mutex::new(space);
-    let mut explorer = Explorer::new(&space, search, options.memory_limit, is_over);
-    let mut verdict = Verdict::default();
-    let mut evidence = Default::default();
-    let raised = std::array::from_fn(|kind| model.raised[kind] && model.spendable()[kind]);
-    let mut next = Some(model.applicable(options.budgets.unwrap_or_default())?);
-    while let Some(budgets) = next.take() {
-        match explorer.explore(budgets)? {
-            (extent, End::Completed(unsettled)) => {
-                if let Some((path, unsettled)) = unsettled.filter(|_| verdict.unsettled.is_none()) {
-                    verdict.unsettled = Some(unsettled.describe(&mut explorer.space(), &path)?);
-                }
-                verdict.completed.push(extent);
-                evidence = explorer.space().evidence.clone();
-                next = if options.budgets.is_none() { budgets::next(&verdict.completed, raised) } else { None };
-            }
-            (extent, End::Limit(limit)) => verdict.unfinished = Some((extent, limit.into())),
-            (extent, End::Storm(message)) => {
-                verdict.unfinished = Some((extent, "a message storm".into()));
-                verdict.inconclusive = Some(continuation::describe_storm(&explorer.space(), message));
-            }
-            (extent, End::Violated(paths)) => {
-                (verdict.violation, verdict.counterexample) = timing::realize(search, &mut explorer.space(), &paths)?;
-                verdict.unfinished = Some((extent, "a violation".into()));
-            }
-        }
-    }
-    verdict.conclude(&explorer.space(), &evidence, &search.allowed);
-    cross_check::run(search, model, &mut verdict)?;
-    Ok(Verdict { is_cancelled: search.is_cancelled(), ..verdict })
+fn explained(search: &Search<'_>, ViolatingRun { settings, report, reason }: ViolatingRun) -> Counterexample {
+    let failed = FailedRun { settings, report, reason, names: Default::default(), branched_at: None };
+    // The explanation tries similar runs, which can be far longer.
+    Counterexample::explained(search, failed, Some(2 * search.step_time()), &|| false)
 }

@@ -30,7 +30,6 @@ use serde::{Deserialize, Serialize};
 pub use rumormill_core::property::Gap;
 
 mod branches;
-mod budgets;
 mod cargo_test;
 mod case;
 mod corpus;
@@ -58,17 +57,17 @@ mod table;
 pub mod testing;
 pub mod verification;
 
-pub use budgets::{Budgets, ParseBudgetsError};
 pub use cargo_test::CargoTest;
 pub use case::{Case, CaseError, test_line};
 pub use counterexample::{Counterexample, Tally};
 pub use deadline::overtime;
 pub use delta_debugging::{Shrunk, lighter_plans, shrink};
-pub use exhaustive::{Counterpath, Exhaustive, ExhaustiveError, Extent, TIME_BUDGET, Verdict};
+pub use exhaustive::{Exhaustive, TIME_BUDGET, Verdict};
 pub use growth::{Curve, Growth};
 pub use kept::{CorpusError, check_corpus};
 pub use part::{Cause, Part};
 pub use pipeline::remote::SEARCH_VERSION;
+pub use rumormill_exhaustive::{Budgets, Counterpath, ExhaustiveError, Extent, ParseBudgetsError};
 pub use rumormill_sim::evidence::{Activity, Assessment, Handlers, Inconclusive, Operations, Runs};
 pub use rumormill_sim::subject::Subject;
 pub use shrinker::SHRINK_TRIES_MAX;

@@ -11,8 +11,9 @@ use std::time::Duration;
 use rumormill_sim::Settings;
 use rumormill_sim::subject::code::CodeGuidance;
 
+use crate::ExhaustiveError;
 use crate::deadline::Deadline;
-use crate::exhaustive::{self, Exhaustive, ExhaustiveError, Verdict};
+use crate::exhaustive::{self, Exhaustive, Verdict};
 use crate::jobs::{Job, Worker};
 use crate::part::{Failed, unrepeated};
 use crate::{Finding, Findings, Part, Search, rounds};

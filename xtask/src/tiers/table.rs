@@ -67,6 +67,7 @@ pub const CI: &[&str] = &[
     "rumormill-compose",
     "rumormill-compose::read",
     "rumormill-core",
+    "rumormill-exhaustive",
     "rumormill-experiment",
     "rumormill-explain",
     "rumormill-fs",

@@ -34,7 +34,7 @@ pub(crate) enum Task {
     Run,
     RunPart(RangeInclusive<u64>),
     Merge(Vec<Part>),
-    Exhaust(exhaustive::Options),
+    Exhaust(rumormill_exhaustive::Options),
 }
 
 /// The host's first line: the task, and the fields of the [`Search`] that can be serialized.

@@ -94,6 +94,8 @@ impl<A: Application> Store<A> {
     }
 }
 
+// A generic function that is never inlined is compiled only by the first crate that uses it, even in a build for speed. So
+// the servers reuse the handlers of the simulation.
 impl<A: Application> Protocol for Store<A> {
     type Config = Config;
     type Message = Message<A>;
@@ -101,6 +103,7 @@ impl<A: Application> Protocol for Store<A> {
     type Request = Request<A>;
     type Indication = Indication<A>;
 
+    #[inline(never)]
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         cx.refuse_bug_on_server(cx.config.flaw);
         let (role, requests) = match self {
@@ -116,6 +119,7 @@ impl<A: Application> Protocol for Store<A> {
         }
     }
 
+    #[inline(never)]
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message<A>) {
         match (self, message) {
             (Self::Replica(replica), Message::Calls(calls)) => replica.on_calls(cx, from, calls),
@@ -149,6 +153,7 @@ impl<A: Application> Protocol for Store<A> {
         }
     }
 
+    #[inline(never)]
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match (self, timer) {
             (Self::Replica(replica), Timer::Replica(timer)) => replica.on_timer(cx, timer),
@@ -157,6 +162,7 @@ impl<A: Application> Protocol for Store<A> {
         }
     }
 
+    #[inline(never)]
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request<A>) {
         match self {
             Self::Replica(replica) => replica.on_request(cx, request),
@@ -164,12 +170,14 @@ impl<A: Application> Protocol for Store<A> {
         }
     }
 
+    #[inline(never)]
     fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
         if let Self::Replica(replica) = self {
             replica.on_shutdown(cx);
         }
     }
 
+    #[inline(never)]
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
         if let (Self::FrontEnd(front), Link::Down) = (self, link) {
             front.on_lost(cx, peer);

@@ -17,6 +17,8 @@ mod status_view;
 mod supervisor;
 
 use rumormill_cli::Lab;
+// That crate has compiled the handlers of the store, and has optimized them for speed.
+use rumormill_store_experiments as _;
 
 #[doc(hidden)]
 pub use cluster::fuzz as fuzz_cluster;

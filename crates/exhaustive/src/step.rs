@@ -17,13 +17,13 @@ use rumormill_sim::shard::buffer::{Effect, EffectBuffer, ShardHost};
 use rumormill_sim::subject::{Identity, RunError};
 use serde::Serialize;
 
-use super::ExhaustiveError;
-use super::draws::Draw;
-use super::history::{Entry, Phase, id_of};
-use super::model::Model;
+use crate::ExhaustiveError;
+use crate::draws::Draw;
+use crate::history::{Entry, Phase, id_of};
+use crate::model::Model;
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
-pub(super) enum Status {
+pub(crate) enum Status {
     Unstarted,
     Up,
     Crashed,
@@ -32,13 +32,13 @@ pub(super) enum Status {
 }
 
 /// A peer's protocol state, and all else that belongs to it.
-pub(super) struct Local {
+pub(crate) struct Local {
     pub state: Dynamic,
     pub rest: Rest,
 }
 
 #[derive(Clone, Serialize)]
-pub(super) struct Rest {
+pub(crate) struct Rest {
     pub peer: u32,
     pub status: Status,
     #[serde(skip)]
@@ -54,7 +54,7 @@ pub(super) struct Rest {
 }
 
 #[derive(Clone, Serialize)]
-pub(super) struct PendingTimer {
+pub(crate) struct PendingTimer {
     pub text: String,
     deadline: u64,
     /// Its duration in nanoseconds. Without clocks, timers that differ only in it are equal.
@@ -65,7 +65,7 @@ pub(super) struct PendingTimer {
 }
 
 #[derive(Clone)]
-pub(super) enum Action {
+pub(crate) enum Action {
     /// Starts or restarts the peer, without the last `lost` of its pending writes.
     Start {
         lost: usize,
@@ -83,7 +83,7 @@ pub(super) enum Action {
 
 /// The nondeterministic inputs of a handler.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Choice {
+pub(crate) struct Choice {
     /// The index of its random stream.
     pub sample: usize,
     /// The number of pending writes that have become durable before it.
@@ -94,7 +94,7 @@ pub(super) struct Choice {
 
 /// What a step does besides changing its peer, and which inputs it has used.
 #[derive(Clone, Default)]
-pub(super) struct Output {
+pub(crate) struct Output {
     pub sends: Vec<(u32, Message)>,
     /// The timers that it sets, with their durations in nanoseconds.
     pub timers: Vec<(String, u64)>,

@@ -10,10 +10,10 @@ use rumormill_core::property::{Property, Rule};
 use rumormill_core::{Instant, Rng};
 use rumormill_sim::monitor::checked;
 
-use super::ExhaustiveError;
-use super::model::{Model, SAMPLES};
-use super::properties::Locals;
-use super::step::{Action, Choice, Local, Status};
+use crate::ExhaustiveError;
+use crate::model::{Model, SAMPLES};
+use crate::properties::Locals;
+use crate::step::{Action, Choice, Local, Status};
 
 /// The probabilities of the draws in this file.
 mod odds {
@@ -37,7 +37,7 @@ const WALK_STEPS: usize = 50;
 /// No further walk begins once the different states have keys of this many bytes.
 const BYTES_MAX: usize = 4 << 20;
 
-pub(super) fn audit(model: &Model<'_>, is_over: &dyn Fn() -> bool) -> Result<(), ExhaustiveError> {
+pub(crate) fn audit(model: &Model<'_>, is_over: &dyn Fn() -> bool) -> Result<(), ExhaustiveError> {
     if model.is_remote {
         return Ok(());
     }

@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 
 use rumormill_sim::peers::Sparse;
 
-use super::ExhaustiveError;
-use super::space::{Edge, Id, Outcome, VIOLATION, index, owner};
+use crate::ExhaustiveError;
+use crate::space::{Edge, Id, Outcome, VIOLATION, index, owner};
 
 /// The most renumberings: those of five peers.
 pub const ORDER_MAX: usize = 120;
 
-pub(super) struct Symmetry {
+pub(crate) struct Symmetry {
     /// The renumberings, of peers from 0. The first is the identity.
     permutations: Vec<Vec<usize>>,
     /// `products[g][h]` is the index of the renumbering that applies `g`, and then `h`.

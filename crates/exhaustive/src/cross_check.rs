@@ -17,12 +17,12 @@ use rumormill_sim::steering::one;
 use rumormill_sim::subject::{Purpose, advance};
 use rumormill_sim::{Report, Settings, StopRule};
 
-use super::ExhaustiveError;
-use super::faults::{self, Need};
-use super::model::{Model, SAMPLES};
-use super::timing::{after_about, confirm};
-use super::{Counterpath, Extent, Verdict};
-use crate::{Budgets, Counterexample, Search, rounds};
+use crate::ExhaustiveError;
+use crate::faults::{self, Need};
+use crate::model::{Model, SAMPLES};
+use crate::timing::{after_about, confirm};
+use crate::{Budgets, Check, ViolatingRun};
+use crate::{Counterpath, Extent, Verdict};
 
 /// The search ends after this many runs, or this many events in all.
 const RUNS: u64 = 100;
@@ -41,14 +41,18 @@ const TIME_LIMIT: Duration = Duration::from_secs(3_600);
 const PERIOD_MIN: Duration = Duration::from_millis(50);
 
 /// Runs the search, unless the verdict claims nothing. A violation replaces the verdict's claims.
-pub(super) fn run(search: &Search<'_>, model: &Model<'_>, verdict: &mut Verdict) -> Result<(), ExhaustiveError> {
+pub(crate) fn run(
+    check: &Check<'_>,
+    model: &Model<'_>,
+    verdict: &mut Verdict<ViolatingRun>,
+) -> Result<(), ExhaustiveError> {
     if verdict.held.is_empty() {
         return Ok(());
     }
-    let is_over = rounds::deadline(search, Some(search.step_time()));
+    let is_over = check.begin_step();
     let mut events = 0;
     for (number, extent) in (0..RUNS).zip(verdict.completed.clone().into_iter().cycle()) {
-        let trial = Trial { search, model, extent: &extent, held: &verdict.held };
+        let trial = Trial { check, model, extent: &extent, held: &verdict.held };
         let settings = settings(model, extent.budgets, number);
         let run = trial.run(&settings)?;
         if number % REPEAT_EVERY == 0 && trial.run(&settings)?.report.digest != run.report.digest {
@@ -69,7 +73,12 @@ pub(super) fn run(search: &Search<'_>, model: &Model<'_>, verdict: &mut Verdict)
     Ok(())
 }
 
-fn refute(verdict: &mut Verdict, extent: Extent, Violation { property, text, .. }: Violation, found: Counterexample) {
+fn refute(
+    verdict: &mut Verdict<ViolatingRun>,
+    extent: Extent,
+    Violation { property, text, .. }: Violation,
+    found: ViolatingRun,
+) {
     let confirmed = found.report.violations.iter().find(|violation| violation.property == property);
     let text = confirmed.map_or(text, |violation| violation.text.clone());
     *verdict = Verdict {
@@ -156,7 +165,7 @@ fn spend(model: &Model<'_>, budgets: Budgets, period: Duration, rng: &mut Rng) -
 
 /// A claim that runs are to test.
 struct Trial<'a> {
-    search: &'a Search<'a>,
+    check: &'a Check<'a>,
     model: &'a Model<'a>,
     extent: &'a Extent,
     held: &'a [String],
@@ -185,10 +194,10 @@ impl Trial<'_> {
         };
         let must_stop = || {
             // A child process sends its signs of life when it asks this.
-            self.search.is_cancelled();
+            (self.check.is_cancelled)();
             exceeded_at.get().is_some() || is_too_long()
         };
-        let mut engine = self.search.subject.start(settings, Purpose::Record)?;
+        let mut engine = self.check.subject.start(settings, Purpose::Record)?;
         advance(&mut engine, Instant::MAX, &mut count_timeouts, &must_stop);
         let settings = Settings { plan: engine.concrete_plan(), ..settings.clone() };
         Ok(Run { settings, report: engine.report(), exceeded_at: exceeded_at.get() })
@@ -222,13 +231,13 @@ impl Trial<'_> {
     }
 
     /// Repeats a violation, if possible with the end that the user has chosen, so that a corrected protocol passes.
-    fn confirm(&self, run: Run, violation: &Violation) -> Option<Counterexample> {
+    fn confirm(&self, run: Run, violation: &Violation) -> Option<ViolatingRun> {
         let original = &self.model.settings;
         let last_fault = run.settings.plan.faults.iter().map(|timed| timed.at).max().unwrap_or_default();
         let usual =
             Settings { stop: original.stop, time_limit: original.time_limit + last_fault, ..run.settings.clone() };
         let is_eventual = self.model.eventual().contains(&&*violation.property);
         let candidates = if is_eventual { vec![run.settings] } else { vec![usual, run.settings] };
-        candidates.into_iter().find_map(|settings| confirm(self.search, settings, &violation.property, EVENTS_MAX))
+        candidates.into_iter().find_map(|settings| confirm(self.check, settings, &violation.property, EVENTS_MAX))
     }
 }

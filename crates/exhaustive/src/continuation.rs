@@ -8,10 +8,10 @@ use rumormill_core::property::listed;
 use rumormill_sim::peers::Sparse;
 use rumormill_sim::recording::text_of;
 
-use super::space::{Edge, Id, Item, OWN, Space, Stop, TIMERS, index, owner};
-use super::successors::{PEERS, Step, Successors, lock, sum};
-use super::timing::describe_path;
-use super::verdict::Counterpath;
+use crate::space::{Edge, Id, Item, OWN, Space, Stop, TIMERS, index, owner};
+use crate::successors::{PEERS, Step, Successors, lock, sum};
+use crate::timing::describe_path;
+use crate::verdict::Counterpath;
 
 /// A state must settle within this many steps.
 const SETTLING_STEPS: usize = 2_000;
@@ -28,14 +28,14 @@ const STORM_STEPS: usize = 10_000;
 
 /// What a continuation has met instead of a final state in which the properties hold.
 #[derive(Clone, Copy)]
-pub(super) enum Unsettled {
+pub(crate) enum Unsettled {
     Endless,
     Violation(Id),
 }
 
 /// What one thread remembers of its continuations.
 #[derive(Default)]
-pub(super) struct Continuations {
+pub(crate) struct Continuations {
     /// The fingerprints of the states that settle.
     settled: Sparse<()>,
     is_losable: Sparse<bool>,
@@ -98,7 +98,7 @@ impl Unsettled {
 
 /// Delivers the messages of a state and those that they cause, which no budget limits. Returns one of them if that does
 /// not end.
-pub(super) fn storm(
+pub(crate) fn storm(
     successors: &mut Successors<'_, '_>,
     state: &[u32],
     is_over: &dyn Fn() -> bool,
@@ -119,7 +119,7 @@ pub(super) fn storm(
     Ok(walk.messages.last().copied().filter(|_| is_unbounded))
 }
 
-pub(super) fn describe_storm(space: &Space<'_>, id: Id) -> String {
+pub(crate) fn describe_storm(space: &Space<'_>, id: Id) -> String {
     let Item::Message(from, message) = &space.items[index(id)] else { unreachable!("{id} is not the id of a message") };
     format!(
         "a message storm: messages such as {} from peer {from} to peer {} cause ever more messages or states. Bound what \

@@ -11,18 +11,18 @@ use rumormill_core::rng::mix;
 use rumormill_sim::monitor::checked;
 use rumormill_sim::subject::RunError;
 
-use super::ExhaustiveError;
-use super::history;
-use super::model::Model;
-use super::space::{Id, Item, Space, Stop, VIOLATION, index, owner};
-use super::step::{Local, Status};
+use crate::ExhaustiveError;
+use crate::history;
+use crate::model::Model;
+use crate::space::{Id, Item, Space, Stop, VIOLATION, index, owner};
+use crate::step::{Local, Status};
 
 /// A property's name, and why it does not hold.
-pub(super) type Violation = (&'static str, Complaint);
+pub(crate) type Violation = (&'static str, Complaint);
 
 /// A function of some ids. Its answer is the id of a violation, or else 0 or what is said here.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Question {
+pub(crate) enum Question {
     /// Checks one peer.
     Each,
     /// Checks the invariants and assertions of all peers.
@@ -41,7 +41,7 @@ pub(super) enum Question {
 
 /// Returns the summand of a part in the fingerprint of a state. Sums need no order, and are cheap to update.
 #[inline]
-pub(super) const fn term(id: Id) -> u64 {
+pub(crate) const fn term(id: Id) -> u64 {
     mix(id as u64 + 0x9e37_79b9_7f4a_7c15)
 }
 
@@ -54,7 +54,7 @@ impl Question {
 }
 
 /// All peers in order, and whether a property has looked at any.
-pub(super) struct Locals<'a>(Vec<&'a Local>, Cell<bool>);
+pub(crate) struct Locals<'a>(Vec<&'a Local>, Cell<bool>);
 
 impl<'a> FromIterator<&'a Local> for Locals<'a> {
     fn from_iter<T: IntoIterator<Item = &'a Local>>(locals: T) -> Self {

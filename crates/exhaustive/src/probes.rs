@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 
 use rumormill_core::Rng;
 
-use super::model::SAMPLES;
-use super::space::{Id, Space, Stop};
-use super::step::{Action, Choice};
+use crate::model::SAMPLES;
+use crate::space::{Id, Space, Stop};
+use crate::step::{Action, Choice};
 
 /// A time after every deadline, in nanoseconds: about 13 days.
 const LATE: u64 = 1 << 50;
@@ -18,7 +18,7 @@ const LATE: u64 = 1 << 50;
 const THOROUGH_INPUTS: u32 = 100;
 const EARLY_TIMES: usize = 32;
 
-pub(super) struct Probes {
+pub(crate) struct Probes {
     rng: Rng,
     thorough_left: u32,
 }

@@ -10,17 +10,17 @@ use rumormill_core::property::Rule;
 use rumormill_core::rng::mix;
 use rumormill_sim::peers::Sparse;
 
-use super::budgets::{CRASH, DUPLICATE, OPERATION, TIMEOUT, exceeded};
-use super::properties::{Question, term};
-use super::space::{CRASHES, Edge, FIRST_CALL, Id, OWN, Space, Stop, TIMERS, VIOLATION, index, owner};
+use crate::properties::{Question, term};
+use crate::raising::{CRASH, DUPLICATE, OPERATION, TIMEOUT, exceeded};
+use crate::space::{CRASHES, Edge, FIRST_CALL, Id, OWN, Space, Stop, TIMERS, VIOLATION, index, owner};
 
 /// The index of the first peer in a global state.
-pub(super) const PEERS: usize = 3;
+pub(crate) const PEERS: usize = 3;
 
 const EMPTY_SLOTS: usize = 1 << 13;
 
 /// An outcome, as a thread keeps it.
-pub(super) struct Cached {
+pub(crate) struct Cached {
     pub edge: Edge,
     /// What it adds to a fingerprint, apart from the first three words and the delivered message.
     delta: u64,
@@ -31,7 +31,7 @@ pub(super) struct Cached {
 
 /// A transition from a global state.
 #[derive(Clone, Copy)]
-pub(super) struct Move {
+pub(crate) struct Move {
     pub fingerprint: u64,
     /// The sum of the terms of the peers after it.
     world: u64,
@@ -43,7 +43,7 @@ pub(super) struct Move {
 }
 
 /// A step of a counterexample.
-pub(super) struct Step {
+pub(crate) struct Step {
     pub local: Id,
     pub event: u32,
     pub outcome: usize,
@@ -51,7 +51,7 @@ pub(super) struct Step {
     pub is_repeated: bool,
 }
 
-pub(super) struct Successors<'s, 'a> {
+pub(crate) struct Successors<'s, 'a> {
     pub space: &'s Mutex<Space<'a>>,
     pub peers: usize,
     has_memory: bool,
@@ -74,12 +74,12 @@ pub(super) struct Successors<'s, 'a> {
 }
 
 /// Spins at first, because a handler takes less time than waking a thread.
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     let mut tries = (0..2_000).map(|_| mutex.try_lock().inspect_err(|_| std::hint::spin_loop()));
     tries.find_map(Result::ok).unwrap_or_else(|| mutex.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-pub(super) fn sum(ids: &[Id]) -> u64 {
+pub(crate) fn sum(ids: &[Id]) -> u64 {
     ids.iter().fold(0, |sum, id| sum.wrapping_add(term(*id)))
 }
 

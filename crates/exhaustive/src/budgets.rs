@@ -1,4 +1,4 @@
-//! The bounds of an exhaustive check, which a search reports as its progress.
+//! The bounds of an exhaustive check.
 
 use std::fmt;
 

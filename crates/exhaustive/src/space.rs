@@ -8,46 +8,46 @@ use rumormill_core::dynamic::{Dynamic, Message};
 use rumormill_core::property::{Invariant, Rule};
 use rumormill_sim::peers::{FixedState, Sparse};
 
-use super::ExhaustiveError;
-use super::budgets::{CRASH, DOWN, OPERATION, TIMEOUT};
-use super::draws::Draws;
-use super::history::Entry;
-use super::model::{Model, RESULTS_MAX, SAMPLES, SAMPLES_MAX};
-use super::probes::Probes;
-use super::properties::Question;
-use super::step::{Action, Choice, Local, Output, Status};
-use super::symmetry::Symmetry;
+use crate::ExhaustiveError;
+use crate::draws::Draws;
+use crate::history::Entry;
+use crate::model::{Model, RESULTS_MAX, SAMPLES, SAMPLES_MAX};
+use crate::probes::Probes;
+use crate::properties::Question;
+use crate::raising::{CRASH, DOWN, OPERATION, TIMEOUT};
+use crate::step::{Action, Choice, Local, Output, Status};
+use crate::symmetry::Symmetry;
 
 /// An item's index, then four bits for the peer that has or receives it. 0 is no item.
-pub(super) type Id = u32;
+pub(crate) type Id = u32;
 
 /// Marks the id of a violation.
-pub(super) const VIOLATION: Id = 1 << 31;
+pub(crate) const VIOLATION: Id = 1 << 31;
 
 /// An event is a message's id, or one of these: a start or a request of the plan, a timer, a crash, or the operation
 /// with index 0, 1 and so on.
-pub(super) const OWN: u32 = VIOLATION;
-pub(super) const TIMERS: u32 = OWN + 1;
-pub(super) const CRASHES: u32 = OWN + 2;
-pub(super) const FIRST_CALL: u32 = OWN + 3;
+pub(crate) const OWN: u32 = VIOLATION;
+pub(crate) const TIMERS: u32 = OWN + 1;
+pub(crate) const CRASHES: u32 = OWN + 2;
+pub(crate) const FIRST_CALL: u32 = OWN + 3;
 
 /// With clocks, every random duration gives another state, so sampling ends at this many results.
-pub(super) const TIMED_RESULTS_MAX: usize = 3;
+pub(crate) const TIMED_RESULTS_MAX: usize = 3;
 
 #[inline]
-pub(super) const fn index(id: Id) -> usize {
+pub(crate) const fn index(id: Id) -> usize {
     (id & !VIOLATION) as usize >> 4
 }
 
 /// Returns the peer of a local state or the receiver of a message, from 0.
 #[inline]
-pub(super) const fn owner(id: Id) -> usize {
+pub(crate) const fn owner(id: Id) -> usize {
     id as usize & 15
 }
 
 /// Why a check cannot go on.
 #[derive(Clone, Debug)]
-pub(super) enum Stop {
+pub(crate) enum Stop {
     /// It must begin again, with clocks.
     ReadsClock,
     /// It must begin again without this property, for this reason.
@@ -61,7 +61,7 @@ impl From<ExhaustiveError> for Stop {
     }
 }
 
-pub(super) enum Item {
+pub(crate) enum Item {
     None,
     Local(Box<Local>),
     Message(u32, Message),
@@ -76,7 +76,7 @@ pub(super) enum Item {
 
 /// What the search needs of an outcome.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Edge {
+pub(crate) struct Edge {
     pub next: Id,
     /// The state in which the handler has left the peer, or 0 if none has run. Invariants see it even if a crash follows.
     pub seen: Id,
@@ -94,7 +94,7 @@ pub(super) struct Edge {
 
 /// One of the different results of an event.
 #[derive(Clone)]
-pub(super) struct Outcome {
+pub(crate) struct Outcome {
     pub edge: Edge,
     pub sends: Vec<Id>,
     pub action: Action,
@@ -104,7 +104,7 @@ pub(super) struct Outcome {
     pub variants: [Arc<Variant>; 2],
 }
 
-pub(super) struct Variant {
+pub(crate) struct Variant {
     pub choice: Choice,
     pub timers: Vec<(String, u64)>,
     pub writes: usize,
@@ -115,7 +115,7 @@ pub(super) struct Variant {
 
 /// What any handler has used.
 #[derive(Default)]
-pub(super) struct Used {
+pub(crate) struct Used {
     /// Whether one has drawn random numbers whose alternatives were not all tried.
     pub sampled_draws: bool,
     pub sampled_operations: bool,
@@ -128,7 +128,7 @@ pub(super) struct Used {
     pub incomplete: Option<&'static str>,
 }
 
-pub(super) struct Space<'a> {
+pub(crate) struct Space<'a> {
     pub model: &'a Model<'a>,
     pub items: Vec<Item>,
     ids: hashbrown::HashMap<Vec<u8>, Id, FixedState>,
@@ -384,7 +384,7 @@ impl<'a> Space<'a> {
         let outcome = Outcome { edge, sends, action: action.clone(), is_idle, variants: [variant.clone(), variant] };
         let torn = torn.filter(|_| edge.violation == 0).map(|mut local| {
             local.rest.stop(Status::Crashed);
-            entries.retain(|entry| entry.phase == super::history::Phase::Requested);
+            entries.retain(|entry| entry.phase == crate::history::Phase::Requested);
             let entries = self.intern_unless_empty(b'e', &entries, || Item::History(entries.clone()));
             let next = self.intern_local(local);
             let cost = cost.wrapping_add(CRASH + DOWN);

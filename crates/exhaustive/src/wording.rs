@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use rumormill_core::explanation::SCREEN_LINES;
+use rumormill_core::explanation::{Explanation, SCREEN_LINES};
 use rumormill_core::property::listed;
 
-use super::{Counterpath, Extent, Verdict};
+use crate::{Counterpath, Extent, Verdict};
 
 /// Groups the digits of a number in threes.
 fn count(number: u64) -> String {
@@ -23,7 +23,7 @@ fn numbered(steps: &[String]) -> impl Iterator<Item = String> {
 /// The lines of a screen before and after the events of a counterexample.
 const OTHER_LINES: usize = 9;
 
-impl fmt::Display for Verdict {
+impl<Run: AsRef<Explanation>> fmt::Display for Verdict<Run> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let lines = match (&self.violation, &self.unfinished) {
             (Some(path), Some((extent, _))) => self.violation_lines(path, extent),
@@ -33,7 +33,7 @@ impl fmt::Display for Verdict {
     }
 }
 
-impl Verdict {
+impl<Run: AsRef<Explanation>> Verdict<Run> {
     fn violation_lines(&self, Counterpath { property, text, steps }: &Counterpath, extent: &Extent) -> Vec<String> {
         let budgets = extent.budgets;
         let states = counted(extent.states, "state");
@@ -46,7 +46,7 @@ impl Verdict {
         });
         match &self.counterexample {
             Some(found) => {
-                let screen = found.story.screen("", "", SCREEN_LINES - OTHER_LINES);
+                let screen = Run::as_ref(found).screen("", "", SCREEN_LINES - OTHER_LINES);
                 lines.extend(screen.into_iter().skip(1));
             }
             None => {

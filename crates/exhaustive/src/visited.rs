@@ -6,14 +6,14 @@ use std::sync::atomic::Ordering::Relaxed;
 /// The table has this many segments. They grow one at a time, so that growing needs little extra memory.
 const SEGMENTS: usize = 64;
 
-pub(super) struct Visited {
+pub(crate) struct Visited {
     pub segments: Vec<Segment>,
     /// The number of fingerprints, and of those for which room is reserved.
     used: AtomicU64,
 }
 
 /// Its length is a power of two, and 0 marks a free slot.
-pub(super) struct Segment(Box<[AtomicU64]>);
+pub(crate) struct Segment(Box<[AtomicU64]>);
 
 impl Segment {
     fn new(slots: usize) -> Self {

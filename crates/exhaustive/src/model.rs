@@ -11,26 +11,26 @@ use rumormill_sim::Settings;
 use rumormill_sim::peers::keys::Keys;
 use rumormill_sim::subject::Identify;
 
-use super::ExhaustiveError;
-use crate::Subject;
+use crate::ExhaustiveError;
 use crate::budgets::{BUDGET_MAX, Budgets};
+use rumormill_sim::subject::Subject;
 
 /// An id has four bits for its peer.
-pub(super) const PEERS_MAX: u32 = 16;
+pub(crate) const PEERS_MAX: u32 = 16;
 
 /// The number of random streams with which a handler that draws is run.
-pub(super) const SAMPLES: usize = 64;
+pub(crate) const SAMPLES: usize = 64;
 
 /// That number for a handler whose draws have so few alternatives that all can be found.
-pub(super) const SAMPLES_MAX: usize = 2_048;
+pub(crate) const SAMPLES_MAX: usize = 2_048;
 
 /// The number of seeds or incarnations that are compared to see whether something depends on them.
 const SEEDS_COMPARED: u64 = 16;
 
 /// Sampling ends once it has this many different results.
-pub(super) const RESULTS_MAX: usize = 16;
+pub(crate) const RESULTS_MAX: usize = 16;
 
-pub(super) struct Model<'a> {
+pub(crate) struct Model<'a> {
     pub subject: &'a Subject,
     pub settings: Settings,
     pub config: Config,
@@ -64,7 +64,7 @@ pub(super) struct Model<'a> {
 
 /// What the plan says of one peer.
 #[derive(Default, PartialEq)]
-pub(super) struct Role {
+pub(crate) struct Role {
     pub neighbors: Vec<PeerId>,
     pub may_crash: bool,
     pub takes_calls: bool,
@@ -127,7 +127,7 @@ impl<'a> Model<'a> {
                     self.down_max = nemesis.down_max.unwrap_or(peers).min(peers);
                 }
                 Fault::Request { text, .. } if !timed.fault.is_adaptive() => {
-                    self.first_id = self.first_id.max(super::history::id_of(text).map_or(0, |id| id.saturating_add(1)));
+                    self.first_id = self.first_id.max(crate::history::id_of(text).map_or(0, |id| id.saturating_add(1)));
                 }
                 Fault::Sessions { .. } => return Err(ExhaustiveError::Sessions),
                 _ => {}

@@ -16,13 +16,12 @@ use rumormill_sim::steering::{InFlight, one};
 use rumormill_sim::subject::{Purpose, advance_within, reason};
 use rumormill_sim::{LATENCY_MIN, Report, Settings, StopRule};
 
-use super::breadth_first::Path;
-use super::space::{Id, Item, Outcome, Space, Stop, TIMERS, Variant, index, owner};
-use super::step::{Action, Rest, Status};
-use super::successors;
-use super::verdict::Counterpath;
-use crate::part::FailedRun;
-use crate::{Counterexample, Search, rounds};
+use crate::breadth_first::Path;
+use crate::space::{Id, Item, Outcome, Space, Stop, TIMERS, Variant, index, owner};
+use crate::step::{Action, Rest, Status};
+use crate::successors;
+use crate::verdict::Counterpath;
+use crate::{Check, ViolatingRun};
 
 /// The latencies to try, for both the network and the disk.
 const LATENCIES: [u64; 2] = [1_000_000, LATENCY_MIN.as_nanos() as u64];
@@ -53,20 +52,20 @@ enum Ending {
 }
 
 /// Returns the first of these equally short paths that the simulator reproduces, with its run, or else the first.
-pub(super) fn realize(
-    search: &Search<'_>,
+pub(crate) fn realize(
+    check: &Check<'_>,
     space: &mut Space<'_>,
     paths: &[Path],
-) -> Result<(Option<Counterpath>, Option<Box<Counterexample>>), Stop> {
+) -> Result<(Option<Counterpath>, Option<Box<ViolatingRun>>), Stop> {
     let mut first = None;
-    let is_over = rounds::deadline(search, Some(search.step_time()));
+    let is_over = check.begin_step();
     for (path, violation) in
         paths.iter().enumerate().take_while(|(number, _)| *number == 0 || !is_over()).map(|(_, path)| path)
     {
         let steps = resolve(space, path)?;
         let Item::Violation(property, text) = &space.items[index(*violation)] else { continue };
         let mut told = Counterpath { property: property.to_string(), text: text.clone(), steps: describe(&steps) };
-        if let Some(found) = reproduce(search, space, &steps, property) {
+        if let Some(found) = reproduce(check, space, &steps, property) {
             let same = found.report.violations.iter().find(|violation| violation.property == *property);
             if let Some(violation) = same {
                 told.text.clone_from(&violation.text);
@@ -79,7 +78,7 @@ pub(super) fn realize(
 }
 
 /// Describes the steps of a path after the peers' first starts.
-pub(super) fn describe_path(space: &mut Space<'_>, path: &[successors::Step]) -> Result<Vec<String>, Stop> {
+pub(crate) fn describe_path(space: &mut Space<'_>, path: &[successors::Step]) -> Result<Vec<String>, Stop> {
     Ok(describe(&resolve(space, path)?))
 }
 
@@ -102,7 +101,7 @@ fn resolve(space: &mut Space<'_>, path: &[successors::Step]) -> Result<Vec<Step>
     Ok(steps)
 }
 
-fn reproduce(search: &Search<'_>, space: &Space<'_>, steps: &[Step], property: &str) -> Option<Counterexample> {
+fn reproduce(check: &Check<'_>, space: &Space<'_>, steps: &[Step], property: &str) -> Option<ViolatingRun> {
     let is_eventual = space.model.eventual().contains(&property);
     let schedules = LATENCIES.map(|latency| {
         let longest = Schedule::new(steps, latency, &[]);
@@ -115,7 +114,7 @@ fn reproduce(search: &Search<'_>, space: &Space<'_>, steps: &[Step], property: &
             for ending in [Ending::Delayed, Ending::Dropped, Ending::Stopped] {
                 let events_max =
                     if is_eventual || ending == Ending::Stopped { EVENTS_MAX } else { CONTINUED_EVENTS_MAX };
-                if let Some(found) = confirm(search, schedule.settings(space, &times, ending), property, events_max) {
+                if let Some(found) = confirm(check, schedule.settings(space, &times, ending), property, events_max) {
                     return Some(found);
                 }
             }
@@ -124,37 +123,35 @@ fn reproduce(search: &Search<'_>, space: &Space<'_>, steps: &[Step], property: &
     None
 }
 
-/// Returns the explained run of these settings, without needless faults, if it violates the property within
+/// Returns the run of these settings, without needless faults, if it violates the property within
 /// this many events.
-pub(super) fn confirm(
-    search: &Search<'_>,
+pub(crate) fn confirm(
+    check: &Check<'_>,
     mut settings: Settings,
     property: &str,
     events_max: u64,
-) -> Option<Counterexample> {
+) -> Option<ViolatingRun> {
     let violating = |settings: &Settings, events_max: u64| {
-        let mut run = search.subject.start(settings, Purpose::Audit).ok()?;
+        let mut run = check.subject.start(settings, Purpose::Audit).ok()?;
         advance_within(&mut run, Instant::MAX, events_max, &mut |_| {}, &after_about(events_max));
         let report = Some(run.report()).filter(|report| report.events <= events_max)?;
         let is_violated = report.violations.iter().any(|violation| violation.property == property);
         if is_violated { Some((report, reason(&run))) } else { None }
     };
     let result = violating(&settings, events_max)?;
-    let is_over = rounds::deadline(search, Some(search.step_time()));
+    let is_over = check.begin_step();
     let (report, reason) =
         prune(
             &mut settings,
             result,
             |candidate, events_max| if is_over() { None } else { violating(candidate, events_max) },
         );
-    // The explanation tries similar runs, which can be far longer.
-    let failed = FailedRun { settings, report, reason, names: Default::default(), branched_at: None };
-    Some(Counterexample::explained(search, failed, Some(2 * search.step_time()), &|| false))
+    Some(ViolatingRun { settings, report, reason })
 }
 
 /// Returns an interruption that comes after at least this many events, even if they are all at one instant. A run asks
 /// about every hundred events, and whenever its time has doubled.
-pub(super) fn after_about(events: u64) -> impl Fn() -> bool {
+pub(crate) fn after_about(events: u64) -> impl Fn() -> bool {
     const DOUBLINGS_MAX: u64 = 40;
     let polls = std::cell::Cell::new(0);
     move || polls.replace(polls.get() + 1) > events / 100 + DOUBLINGS_MAX

@@ -6,12 +6,12 @@ use rumormill_core::plan::{Churn, Conditions, DiskFate, Fault, FaultKind, Interc
 use rumormill_core::property::listed;
 use rumormill_sim::recoveries::{ActiveFault, remove_redundant_recoveries};
 
-use super::Extent;
-use super::model::Model;
+use crate::Extent;
+use crate::model::Model;
 
 /// What a check needs in order to cover a fault.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Need {
+pub(crate) enum Need {
     /// The fault only delays or loses messages, or delays timers.
     Nothing,
     Crashes,
@@ -79,7 +79,7 @@ fn conditions(plan: &Plan) -> impl Iterator<Item = &Conditions> {
 }
 
 /// Whether a run of the plan can end although some messages were not delivered.
-pub(super) fn loses_messages(plan: &Plan) -> bool {
+pub(crate) fn loses_messages(plan: &Plan) -> bool {
     let loses = |fault: &Fault| match fault {
         Fault::Nemesis(nemesis) => {
             let loses = |kind: &FaultKind| matches!(kind, FaultKind::Loss | FaultKind::Partition | FaultKind::Crash);
@@ -96,7 +96,7 @@ pub(super) fn loses_messages(plan: &Plan) -> bool {
 }
 
 /// Names the faults under which the properties `held` were checked.
-pub(super) fn covered(model: &Model<'_>, completed: &[Extent], held: &[String]) -> Vec<String> {
+pub(crate) fn covered(model: &Model<'_>, completed: &[Extent], held: &[String]) -> Vec<String> {
     let mut names = Vec::from(["delay", "reordering", "pause"].map(String::from));
     // Unless the plan loses messages, a final state has none left, so `eventually` never sees a loss.
     let mut lossless = model.eventual();
@@ -112,7 +112,7 @@ pub(super) fn covered(model: &Model<'_>, completed: &[Extent], held: &[String]) 
 }
 
 /// Names the faults of the plan that the completed budgets do not cover.
-pub(super) fn left_out(model: &Model<'_>, completed: &[Extent]) -> Vec<String> {
+pub(crate) fn left_out(model: &Model<'_>, completed: &[Extent]) -> Vec<String> {
     let is_met = |need: Need, count: u32| need.is_met(count, model, completed);
     let mut names = BTreeSet::from_iter(
         planned(model).into_iter().filter(|planned| !is_met(planned.1, 1)).map(|(name, _)| name.into()),
@@ -186,7 +186,7 @@ fn crashed_peers(model: &Model<'_>) -> Vec<Option<u32>> {
 }
 
 /// Names the faults that the plan never ends, although a final state has none.
-pub(super) fn lasting(model: &Model<'_>) -> BTreeSet<&'static str> {
+pub(crate) fn lasting(model: &Model<'_>) -> BTreeSet<&'static str> {
     let mut settings = model.settings.clone();
     settings.plan.faults.sort_by_key(|timed| timed.at);
     let name = |fault: ActiveFault| match fault {

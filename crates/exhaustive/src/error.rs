@@ -2,9 +2,9 @@
 
 use rumormill_sim::subject::RunError;
 
-use super::model::PEERS_MAX;
-use super::symmetry::ORDER_MAX;
 use crate::Budgets;
+use crate::model::PEERS_MAX;
+use crate::symmetry::ORDER_MAX;
 
 /// Why an exhaustive check has no verdict. Peers are numbered from 1.
 #[derive(Clone, Debug, thiserror::Error)]

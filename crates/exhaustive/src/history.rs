@@ -11,7 +11,7 @@ use rumormill_sim::steering::one;
 use serde::Serialize;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub(super) enum Phase {
+pub(crate) enum Phase {
     /// A client has called a peer.
     Requested,
     /// A peer has begun an operation as a client.
@@ -21,7 +21,7 @@ pub(super) enum Phase {
 
 /// An invocation or a completion.
 #[derive(Clone, Serialize)]
-pub(super) struct Entry {
+pub(crate) struct Entry {
     pub phase: Phase,
     pub id: u64,
     pub peer: u32,
@@ -29,13 +29,13 @@ pub(super) struct Entry {
 }
 
 /// Returns the id of a call such as `#7 "read"`.
-pub(super) fn id_of(request: &str) -> Option<u64> {
+pub(crate) fn id_of(request: &str) -> Option<u64> {
     ClientCall::parse(request).map(|call| call.id)
 }
 
 /// Returns bytes that are equal for two histories with the same operations, if the same ones have completed before each
 /// invocation, and before each completion at its peer.
-pub(super) fn key(history: &[Entry]) -> Vec<u8> {
+pub(crate) fn key(history: &[Entry]) -> Vec<u8> {
     let mut entries = Vec::from_iter(history.iter().enumerate().map(|(index, entry)| {
         let peer = if entry.phase == Phase::Completed { Some(entry.peer) } else { None };
         let earlier = history[..index]
@@ -48,7 +48,7 @@ pub(super) fn key(history: &[Entry]) -> Vec<u8> {
 }
 
 /// Returns the trace events of a history, a millisecond apart.
-pub(super) fn events(history: &[Entry]) -> impl Iterator<Item = Event> {
+pub(crate) fn events(history: &[Entry]) -> impl Iterator<Item = Event> {
     (1..).zip(history).map(|(number, Entry { phase, id, peer, text })| {
         let time = Instant::from_nanos(number * 1_000_000);
         let note = Event::new(EventId::new(*peer, number), time, PeerId((*peer).into()), Kind::Note);

@@ -6,15 +6,15 @@ use std::sync::{Mutex, MutexGuard};
 
 use rumormill_sim::catch_panic;
 
-use super::ExhaustiveError;
-use super::budgets::UNITS;
-use super::continuation::{Continuations, Unsettled};
-use super::space::{Id, Space, Stop};
-use super::successors::{Move, PEERS, Step, Successors, lock};
-use super::verdict::Extent;
-use super::visited::Visited;
+use crate::Check;
+use crate::ExhaustiveError;
 use crate::budgets::Budgets;
-use crate::{Progress, Search};
+use crate::continuation::{Continuations, Unsettled};
+use crate::raising::UNITS;
+use crate::space::{Id, Space, Stop};
+use crate::successors::{Move, PEERS, Step, Successors, lock};
+use crate::verdict::Extent;
+use crate::visited::Visited;
 
 /// The number of states that a thread takes at once.
 const BLOCK_STATES: usize = 256;
@@ -39,9 +39,9 @@ struct Block {
 }
 
 /// The steps to a violation, and its id.
-pub(super) type Path = (Vec<Step>, Id);
+pub(crate) type Path = (Vec<Step>, Id);
 
-pub(super) enum End {
+pub(crate) enum End {
     /// With the steps to a state that does not settle, if there is one.
     Completed(Option<(Vec<Step>, Unsettled)>),
     /// A message of a storm, whose states have no end.
@@ -52,12 +52,10 @@ pub(super) enum End {
     Violated(Vec<Path>),
 }
 
-pub(super) struct Explorer<'s, 'a> {
+pub(crate) struct Explorer<'s, 'a> {
     space: &'s Mutex<Space<'a>>,
     workers: Vec<Worker<'s, 'a>>,
-    search: &'s Search<'s>,
-    memory_limit: u64,
-    is_over: &'s (dyn Fn() -> bool + Sync),
+    check: &'s Check<'s>,
 }
 
 /// Aligned, so that two threads never write to one cache line.
@@ -97,12 +95,7 @@ struct Shared {
 }
 
 impl<'s, 'a> Explorer<'s, 'a> {
-    pub fn new(
-        space: &'s Mutex<Space<'a>>,
-        search: &'s Search<'s>,
-        memory_limit: u64,
-        is_over: &'s (dyn Fn() -> bool + Sync),
-    ) -> Self {
+    pub fn new(space: &'s Mutex<Space<'a>>, check: &'s Check<'s>) -> Self {
         let worker = |_| {
             let successors = Successors::new(space);
             Worker {
@@ -118,7 +111,7 @@ impl<'s, 'a> Explorer<'s, 'a> {
                 finals: 0,
             }
         };
-        Self { space, workers: (0..search.threads).map(worker).collect(), search, memory_limit, is_over }
+        Self { space, workers: (0..check.threads).map(worker).collect(), check }
     }
 
     pub fn space(&self) -> MutexGuard<'s, Space<'a>> {
@@ -157,14 +150,14 @@ impl<'s, 'a> Explorer<'s, 'a> {
             self.work(&shared);
             let ended = lock(&shared.end).take().transpose()?;
             let is_full = std::mem::take(shared.is_full.get_mut());
-            let may_grow = self.bytes(&shared) + shared.visited.bytes() <= self.memory_limit;
+            let may_grow = self.bytes(&shared) + shared.visited.bytes() <= self.check.options.memory_limit;
             if is_full && may_grow && ended.is_none() {
                 let share = shared.visited.segments.len().div_ceil(self.workers.len());
                 // A child process sends its signs of life when it asks whether the check is over.
                 in_parallel(shared.visited.segments.chunks_mut(share), |share| {
                     for segment in share {
                         segment.grow();
-                        (self.is_over)();
+                        (self.check.is_over)();
                     }
                 });
             } else if self.workers.iter().any(|worker| !worker.found.is_empty()) {
@@ -199,11 +192,9 @@ impl<'s, 'a> Explorer<'s, 'a> {
     /// Expands the blocks of this depth, until none is left, the table is full or the search must end.
     fn work(&mut self, shared: &Shared) {
         let threads = lock(&shared.queue).len();
-        let Self { space, search, memory_limit, is_over, .. } = &*self;
-        let space = *space;
-        let search = *search;
-        let memory_limit = *memory_limit;
-        let is_over = *is_over;
+        let Self { space, check, .. } = *self;
+        let memory_limit = check.options.memory_limit;
+        let is_over = check.is_over;
         in_parallel(self.workers.iter_mut().take(threads), |worker| {
             worker.successors.update_images(&lock(space));
             let mut interned = 0;
@@ -215,12 +206,12 @@ impl<'s, 'a> Explorer<'s, 'a> {
                     Ok(Err(stop)) => Err(stop),
                     _ if interned + shared.visited.bytes() + shared.bytes.load(Relaxed) > memory_limit => Ok(MEMORY),
                     Ok(Ok(is_whole)) if !is_whole || is_over() => {
-                        Ok(if search.is_cancelled() { "an interruption" } else { "the time budget" })
+                        Ok(if (check.is_cancelled)() { "an interruption" } else { "the time budget" })
                     }
                     _ => {
                         let states = shared.states.load(Relaxed);
                         let depth = shared.depth.saturating_sub(shared.peers) as u64;
-                        (search.progress)(Progress::Exhausting { budgets: shared.budgets, states, depth });
+                        (check.progress)(shared.budgets, states, depth);
                         continue;
                     }
                 };
@@ -253,7 +244,7 @@ impl<'s, 'a> Explorer<'s, 'a> {
             return Ok(None);
         };
         *calm_length = worker.longest.len();
-        super::continuation::storm(&mut worker.successors, &worker.longest, self.is_over)
+        super::continuation::storm(&mut worker.successors, &worker.longest, self.check.is_over)
     }
 
     fn unsettled(&mut self, shared: &Shared) -> Result<Option<(Vec<Step>, Unsettled)>, Stop> {

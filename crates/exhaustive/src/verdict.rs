@@ -6,14 +6,14 @@ use rumormill_core::coverage::Probe;
 use rumormill_core::property::{Gap, Rule, listed};
 use serde::{Deserialize, Serialize};
 
-use super::space::Space;
-use super::{faults, limits};
-use crate::{Budgets, Counterexample};
+use crate::Budgets;
+use crate::space::Space;
+use crate::{faults, limits};
 
-/// The result of an exhaustive check.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+/// The result of an exhaustive check. `Run` is the run of the simulator that confirms a violation.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct Verdict {
+pub struct Verdict<Run> {
     /// The number of peers.
     pub peers: u32,
     /// The budgets that were completed without a violation, apart from those that another includes.
@@ -55,7 +55,7 @@ pub struct Verdict {
     /// A shortest path to a violation within the unfinished budgets.
     pub violation: Option<Counterpath>,
     /// That path as a run of the simulator, unless no timing was found for it.
-    pub counterexample: Option<Box<Counterexample>>,
+    pub counterexample: Option<Box<Run>>,
     /// Why the check does not pass, although it has found no violation.
     pub inconclusive: Option<String>,
     /// Whether the check was cancelled.
@@ -94,7 +94,58 @@ pub struct Counterpath {
     pub steps: Vec<String>,
 }
 
-impl Verdict {
+impl<Run> Default for Verdict<Run> {
+    fn default() -> Self {
+        Self {
+            peers: Default::default(),
+            completed: Default::default(),
+            unfinished: Default::default(),
+            proved: Default::default(),
+            held: Default::default(),
+            gaps: Default::default(),
+            covered: Default::default(),
+            left_out: Default::default(),
+            unchecked: Default::default(),
+            reached: Default::default(),
+            unreached: Default::default(),
+            limits: Default::default(),
+            unsettled: Default::default(),
+            cross_checks: Default::default(),
+            is_found_by_cross_check: Default::default(),
+            violation: Default::default(),
+            counterexample: Default::default(),
+            inconclusive: Default::default(),
+            is_cancelled: Default::default(),
+        }
+    }
+}
+
+impl<Run> Verdict<Run> {
+    /// Converts the run that confirms the violation, if there is one.
+    pub fn map_counterexample<Other>(self, convert: impl FnOnce(Run) -> Other) -> Verdict<Other> {
+        Verdict {
+            peers: self.peers,
+            completed: self.completed,
+            unfinished: self.unfinished,
+            proved: self.proved,
+            held: self.held,
+            gaps: self.gaps,
+            covered: self.covered,
+            left_out: self.left_out,
+            unchecked: self.unchecked,
+            reached: self.reached,
+            unreached: self.unreached,
+            limits: self.limits,
+            unsettled: self.unsettled,
+            cross_checks: self.cross_checks,
+            is_found_by_cross_check: self.is_found_by_cross_check,
+            violation: self.violation,
+            counterexample: self.counterexample.map(|run| Box::new(convert(*run))),
+            inconclusive: self.inconclusive,
+            is_cancelled: self.is_cancelled,
+        }
+    }
+
     /// Whether all of the protocol's properties hold within the completed budgets, with nothing sampled or hidden.
     #[must_use]
     pub fn is_proof(&self) -> bool {
@@ -108,7 +159,7 @@ impl Verdict {
     }
 
     /// Fills in what follows from the extents. `evidence` is that of the completed budgets.
-    pub(super) fn conclude(&mut self, space: &Space<'_>, evidence: &BTreeSet<String>, allowed: &[Gap]) {
+    pub(crate) fn conclude(&mut self, space: &Space<'_>, evidence: &BTreeSet<String>, allowed: &[Gap]) {
         let model = space.model;
         let all = self.completed.clone();
         self.completed.retain(|extent| {

@@ -1,32 +1,32 @@
-//! The budgets that bound an exhaustive check, and the order in which it raises them.
+//! How budgets are packed into a word, and the order in which a check raises them.
 
-use super::Extent;
+use crate::Extent;
 use crate::budgets::{BUDGET_MAX, Budgets};
 
 /// What a state has spent is one word, with six bits for each budget and for the number of peers that are down.
-pub(super) const TIMEOUT: u32 = 1;
-pub(super) const CRASH: u32 = 1 << 6;
-pub(super) const DUPLICATE: u32 = 1 << 12;
-pub(super) const OPERATION: u32 = 1 << 18;
-pub(super) const DOWN: u32 = 1 << 24;
-pub(super) const UNITS: [u32; 4] = [TIMEOUT, CRASH, DUPLICATE, OPERATION];
+pub(crate) const TIMEOUT: u32 = 1;
+pub(crate) const CRASH: u32 = 1 << 6;
+pub(crate) const DUPLICATE: u32 = 1 << 12;
+pub(crate) const OPERATION: u32 = 1 << 18;
+pub(crate) const DOWN: u32 = 1 << 24;
+pub(crate) const UNITS: [u32; 4] = [TIMEOUT, CRASH, DUPLICATE, OPERATION];
 
 impl Budgets {
-    pub(super) fn pack(self, down_max: u32) -> u32 {
+    pub(crate) fn pack(self, down_max: u32) -> u32 {
         UNITS.iter().zip(self.to_array()).map(|(unit, count)| unit * count).sum::<u32>() + DOWN * down_max
     }
 }
 
 /// Returns the units of the budgets that `spent` exceeds.
 #[inline]
-pub(super) const fn exceeded(spent: u32, limit: u32) -> u32 {
+pub(crate) const fn exceeded(spent: u32, limit: u32) -> u32 {
     const ALL: u32 = TIMEOUT | CRASH | DUPLICATE | OPERATION | DOWN;
     !((limit | ALL << 5) - spent) >> 5 & ALL
 }
 
 impl Extent {
     /// Whether every execution within these budgets is also within the extent's.
-    pub(super) fn covers(&self, budgets: [u32; 4]) -> bool {
+    pub(crate) fn covers(&self, budgets: [u32; 4]) -> bool {
         (0..4).all(|kind| budgets[kind] <= self.budgets.to_array()[kind] || !self.is_limiting[kind])
     }
 }
@@ -35,7 +35,7 @@ impl Extent {
 ///
 /// It takes the cheapest, so that one kind that multiplies the states does not hold back the others. Each unit of a
 /// budget counts as a further factor, because most bugs need few faults of a kind.
-pub(super) fn next(completed: &[Extent], raised: [bool; 4]) -> Option<Budgets> {
+pub(crate) fn next(completed: &[Extent], raised: [bool; 4]) -> Option<Budgets> {
     let states = |budgets: [u32; 4]| {
         completed.iter().find(|extent| extent.budgets.to_array() == budgets).map(|extent| extent.states)
     };

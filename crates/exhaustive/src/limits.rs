@@ -3,12 +3,12 @@
 use rumormill_core::plan::Peers;
 use rumormill_core::property::Gap;
 
-use super::Extent;
-use super::model::{RESULTS_MAX, SAMPLES};
-use super::space::{Space, TIMED_RESULTS_MAX};
+use crate::Extent;
+use crate::model::{RESULTS_MAX, SAMPLES};
+use crate::space::{Space, TIMED_RESULTS_MAX};
 
 /// Returns a line for each limit of a check, and the gaps among them.
-pub(super) fn of(space: &Space<'_>, completed: &[Extent], left_out: &[String]) -> (Vec<String>, Vec<Gap>) {
+pub(crate) fn of(space: &Space<'_>, completed: &[Extent], left_out: &[String]) -> (Vec<String>, Vec<Gap>) {
     let mut lines = Vec::new();
     let mut gaps = Vec::new();
     for (gap, title, texts) in [(Gap::Sampled, "sampled", sampled(space)), (Gap::HiddenState, "hidden", hidden(space))]
@@ -29,7 +29,7 @@ pub(super) fn of(space: &Space<'_>, completed: &[Extent], left_out: &[String]) -
 }
 
 /// Says why gaps that are not allowed make a check inconclusive, and what to do.
-pub(super) fn objection(gaps: &[Gap]) -> String {
+pub(crate) fn objection(gaps: &[Gap]) -> String {
     let names = Vec::from_iter(gaps.iter().map(|gap| format!("{:?}", gap.name())));
     let calls = String::from_iter(gaps.iter().map(|gap| format!(".allow(Gap::{gap:?})")));
     format!(

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 /// The number of a draw's alternatives, and the index of the chosen one.
-pub(super) type Draw = (u64, u64);
+pub(crate) type Draw = (u64, u64);
 
 /// The draws of one run are enumerated if together they have at most this many alternatives.
 const ALTERNATIVES_MAX: u64 = 64;
@@ -11,7 +11,7 @@ const ALTERNATIVES_MAX: u64 = 64;
 /// The sequences of draws that a handler has made for one input. They are the leaves of a tree, because each draw
 /// depends only on the earlier ones.
 #[derive(Default)]
-pub(super) struct Draws {
+pub(crate) struct Draws {
     leaves: BTreeSet<Vec<Draw>>,
     /// Whether a run has made unknown draws, or ones with too many alternatives.
     is_open: bool,
