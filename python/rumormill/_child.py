@@ -24,6 +24,7 @@ from rumormill._checks import Check, Probe, World, declared
 from rumormill._codec import TAG_IN_JSON, encode, parse, restore, unpack
 from rumormill._debugger import Terminal, refuse_breakpoint
 from rumormill._display import state_tree
+from rumormill._finishing import calls_done
 from rumormill._lint import Refusal, lint, refuse_lazy_result
 from rumormill._loader import class_of, load, overrides, roles_of
 from rumormill._reason import describe
@@ -138,12 +139,17 @@ class Child:
             "workload": self.protocol.workload,
             "draws_operations": self.protocol.operation is not Protocol.operation,
             "accepts_calls": self.accepts_calls,
+            "finishes": self.finishes(),
             "batches": True,
             "interleaves": True,
             "keys": True,
             "test": 'def test_regression(): rumormill.testing.run("{file}.star")',
             "warnings": [_printable(warning) for warning in self.warnings],
         }
+
+    def finishes(self) -> bool:
+        """Returns whether a run must wait for the peers to say that they are done."""
+        return calls_done([self.protocol, *self.roles])
 
     def receive(self) -> str:
         """Returns the next commands."""

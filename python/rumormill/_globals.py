@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import copy
 import gc
-import os
 import sys
 import warnings
 from array import array
@@ -14,14 +13,12 @@ from contextlib import suppress
 from enum import EnumMeta
 from functools import cached_property
 from io import IOBase
-from pathlib import Path
 from random import Random
 from types import FunctionType, GeneratorType, MappingProxyType, MemberDescriptorType, ModuleType
 from typing import Any
 
 from rumormill._key import SCALARS, contents
-
-STANDARD_LIBRARY = Path(os.__file__).parent
+from rumormill._loader import is_users_module
 
 # The attributes through which methods, properties, decorators and partial functions hold other objects.
 WRAPPED = ("__func__", "__self__", "__wrapped__", "fget", "fset", "func", "args", "keywords")
@@ -121,12 +118,7 @@ class Globals:
         return list(new.items())
 
     def is_own(self, name: str, module: object) -> bool:
-        if package(name) in self.packages:
-            return True
-        file = getattr(module, "__dict__", {}).get("__file__")
-        if not file or package(name) == "rumormill" or {"site-packages", "dist-packages"} & {*Path(file).parts}:
-            return False
-        return not Path(file).is_relative_to(STANDARD_LIBRARY)
+        return package(name) in self.packages or is_users_module(name, module)
 
     def cached_results(self, function: Any) -> list[tuple[str, object]]:
         self.caches[function] = function.cache_info().misses

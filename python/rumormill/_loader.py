@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import importlib
+import os
 import sys
 from collections.abc import Sequence
 from functools import cache
@@ -15,6 +16,8 @@ from rumormill import Byzantine, Protocol, Roles, _codec, _Peer
 from rumormill._display import opaque
 from rumormill._lint import HANDLERS, Refusal
 from rumormill._reason import describe
+
+STANDARD_LIBRARY = Path(os.__file__).parent
 
 OTHER_PROGRAMS = (
     "To launch a program with its own sockets, give it a top-level main(peerid, totalpeers, mymessagecount, "
@@ -44,8 +47,10 @@ def load(target: str) -> type[Protocol]:
         found = {it for it in candidates if not any(other in candidates for other in it.__subclasses__())}
         # A subclass in another module, such as one that the package imports, does not hide its base.
         found = {it for it in found if not it.__subclasses__()} or found
+    names = ", ".join(classes) or f"none. {OTHER_PROGRAMS}"
+    if name and not found:
+        raise Refusal(f"{file} has no subclass of rumormill.Protocol named {name}; it has: {names}")
     if len(found) != 1:
-        names = ", ".join(classes) or f"none. {OTHER_PROGRAMS}"
         raise Refusal(
             f'{file} needs one subclass of rumormill.Protocol, or "{file}:Class" to name one; it has: {names}'
         )
@@ -80,6 +85,14 @@ def class_of(protocol: type[Protocol], peer: _Peer) -> type[Protocol]:
         name, shown = protocol.__name__, role.__name__ if isinstance(role, type) else opaque(role)
         raise Refusal(f"{name}.role returned {shown} for peer {peer.number}; return a class from {name}.roles")
     return role
+
+
+def is_users_module(name: str, module: object) -> bool:
+    """Returns whether a loaded module comes from a file that is neither installed nor part of Python or of this SDK."""
+    file = getattr(module, "__dict__", {}).get("__file__")
+    if not file or name.partition(".")[0] == "rumormill" or {"site-packages", "dist-packages"} & {*Path(file).parts}:
+        return False
+    return not Path(file).is_relative_to(STANDARD_LIBRARY)
 
 
 def overrides(protocol: type[Protocol], member: str) -> bool:

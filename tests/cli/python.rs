@@ -48,6 +48,51 @@ fn the_hosts_of_a_bare_asyncio_file_have_their_own_globals() {
     }
 }
 
+/// Writes a Python file, and explores it without an experiment file and without faults.
+fn explore_bare(folder: &Path, source: &str) -> CommandOutput {
+    fs::write(folder.join("bare.py"), source).unwrap();
+    run(folder, ["explore", "bare.py", "--seeds=1..2", "--nemesis=0s"])
+}
+
+#[test]
+fn a_bare_protocol_must_finish_if_its_loaded_class_calls_done() {
+    let folder = folder();
+    let base = "from rumormill import Protocol\n\
+        class Round:\n    def done(self): return True\n\
+        class Base(Protocol):\n    \
+            def on_start(self, cx): cx.send(1, 'ping')\n    \
+            def on_message(self, cx, sender, message): Round().done()\n    \
+            def on_timer(self, cx, timer): cx.done()\n";
+    fs::write(folder.path().join("base.py"), base).unwrap();
+    for (body, must_finish) in [
+        ("pass", true),
+        ("def on_timer(self, cx, timer): super().on_timer(cx, timer)", true),
+        ("def on_timer(self, cx, timer): base.Round().done()", false),
+    ] {
+        // No timer is ever set, so no peer is ever done.
+        let explored = explore_bare(folder.path(), &format!("import base\nclass P(base.Base):\n    {body}\n"));
+        if must_finish {
+            explored.expect(1).expect_stdout(&["did not finish"]);
+        } else {
+            explored.expect(0);
+        }
+    }
+}
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn a_host_that_must_return_fails_if_it_hangs() {
+    let folder = folder();
+    let head = "import asyncio\nfrom rumormill.asyncio import Host\n\
+        class App(Host):\n    must_return = True\n    async def main(self):\n        await asyncio.sleep(20)\n";
+    explore_bare(folder.path(), head).expect(0);
+    let hanging = format!("{head}        await asyncio.Event().wait()\n");
+    explore_bare(folder.path(), &hanging).expect(1).expect_stdout(&["did not finish"]);
+    let experiment = "experiment(title = 't', protocol = python('bare.py'), parameters = [count('peers', 1)])";
+    fs::write(folder.path().join("t.star"), experiment).unwrap();
+    run(folder.path(), ["explore", "t.star", "--seeds=1..2"]).expect(1).expect_stdout(&["did not finish"]);
+}
+
 #[test]
 fn abd_write_back_bug_yields_replayable_counterexample() {
     let (folder, examples) = (folder(), root().join("examples/python"));

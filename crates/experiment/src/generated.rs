@@ -1,6 +1,7 @@
 //! Generates experiments for files that are not Starlark: a Python protocol, or the settings of one run.
 
 use std::path::Path;
+use std::time::Duration;
 
 use rumormill_core::plan::Plan;
 use rumormill_core::{Topology, Value};
@@ -8,7 +9,11 @@ use rumormill_core::{Topology, Value};
 use crate::gallery::{read_text, stem};
 use crate::program::resolved;
 use crate::write::quote;
-use crate::{Experiment, Kind, Mode, Parameter, Problem, Program, Setup, Values};
+use crate::{Experiment, Kind, Mode, Parameter, Problem, Program, Setup, Stop, Values};
+
+/// The end of the default experiment of a Python protocol. Only the loaded class can tell whether its peers finish.
+const PYTHON_STOP: &str =
+    "    stop = targets_met(within = \"60s\"),  # After 15 s if the protocol never calls done.\n)\n";
 
 /// Splits `file.py` or `file.py:Class` into the path and the possibly empty `:Class` suffix.
 pub(crate) fn python_target(name: &str) -> Option<(&Path, &str)> {
@@ -22,12 +27,6 @@ pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
     let code = read_text(path, 16)?;
     let target = quote(&format!("{}{class}", resolved(path).file_name().unwrap_or_default().display()));
     let lines = code.lines().filter_map(|line| line.split('#').next());
-    // If the protocol never calls `done`, run for a fixed time: waiting for completion would fail every run.
-    let stop = if lines.clone().any(|line| line.contains(".done(")) {
-        r#"targets_met(within = "60s")"#
-    } else {
-        r#"time_limit("15s")"#
-    };
     // Earlier releases needed `--isolate`, and their saved failures have the parameter.
     let option = if code.contains("asyncio") {
         "\n        flag(\"isolate\", True, help = \"Has no effect: each asyncio Host is a process with its own globals\"),"
@@ -54,9 +53,7 @@ pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
         ([at("0s", clients(p.clients, "3s"))] if p.clients else []) +
         ([at("0s", final_reads())] if p.clients and p.final_reads else [])
     ),
-    stop = {stop},
-)
-"#
+{PYTHON_STOP}"#
     );
     let experiment = Experiment::read(&stem(path), source, Some(path.into()))?;
     // Reject undeclared parameters now, because at run time the error would look like a bug in the protocol.
@@ -76,6 +73,16 @@ impl Experiment {
     pub fn is_python_default(&self) -> bool {
         let is_python = self.path.as_ref().is_some_and(|path| path.extension().is_some_and(|it| it == "py"));
         is_python && self.modes.contains(&Mode::Sim)
+    }
+
+    /// Returns the stop rule for a protocol that never finishes, if this is the default experiment of a Python protocol,
+    /// or the copy of one that a cluster or a recorded run has.
+    #[must_use]
+    pub fn stop_if_endless(&self) -> Option<Stop> {
+        if !self.source.ends_with(PYTHON_STOP) {
+            return None;
+        }
+        Some(Stop { targets_met: false, time_limit: Duration::from_secs(15) })
     }
 
     /// Generates an experiment from the run saved at `path`. An experiment file cannot express every setting, so also

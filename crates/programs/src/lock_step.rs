@@ -176,6 +176,12 @@ impl ChildPool {
         self.extensions.accepts_calls
     }
 
+    /// Whether the program has said that its peers are meant to finish.
+    #[must_use]
+    pub fn finishes(&self) -> bool {
+        self.extensions.finishes
+    }
+
     /// Whether the child can tell states apart, as an exhaustive check needs.
     #[must_use]
     pub fn has_keys(&self) -> bool {

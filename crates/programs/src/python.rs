@@ -12,7 +12,7 @@ pub use rumormill_supervisor::python::select;
 
 /// The Python SDK's modules, which are embedded. A child loads this copy, so it needs no installed package
 /// and its SDK version always matches the host's.
-const MODULES: [(&str, &str); 32] = [
+const MODULES: [(&str, &str); 33] = [
     ("rumormill._codec", include_str!("../python/_codec.py")),
     ("rumormill", include_str!("../python/__init__.py")),
     ("rumormill._lint", include_str!("../python/_lint.py")),
@@ -21,6 +21,7 @@ const MODULES: [(&str, &str); 32] = [
     ("rumormill._checks", include_str!("../python/_checks.py")),
     ("rumormill._debugger", include_str!("../python/_debugger.py")),
     ("rumormill._loader", include_str!("../python/_loader.py")),
+    ("rumormill._finishing", include_str!("../python/_finishing.py")),
     ("rumormill._child", include_str!("../python/_child.py")),
     ("rumormill.testing", include_str!("../python/testing.py")),
     // For programs with their own sockets.

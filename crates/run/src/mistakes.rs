@@ -77,7 +77,7 @@ pub(super) fn mistake(experiment: &Experiment, protocol: &dyn Runnable, settings
         let message = format!("its plan lasts until {}, which is after the time limit of {limit}", span(plan_end));
         return Some(Problem::field("experiment", message).next(RAISE_TIME_LIMIT));
     }
-    if report.done == 0 && report.targets.is_empty() && !experiment.declares_stop() {
+    if report.done == 0 && report.targets.is_empty() && !experiment.declares_stop() && !protocol.finishes() {
         let message = format!("it has no stop rule, and no peer is done within {limit}, even without faults");
         let remedy = "if the protocol runs forever, add stop = time_limit(\"10s\"); otherwise call done in each peer";
         return Some(Problem::field("experiment", message).next(remedy));

@@ -261,6 +261,11 @@ fn resolve_values(
         run_request.values.entry("clients".into()).or_insert(0.into());
         setup = experiment.resolve(&run_request.values)?;
     }
+    if let Some(stop) = experiment.stop_if_endless()
+        && !protocol.finishes()
+    {
+        setup.stop = stop;
+    }
     if experiment.is_compose_file() {
         let services = protocol.services(&setup.parameters);
         if services.is_spared_crashes {

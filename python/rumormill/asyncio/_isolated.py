@@ -79,6 +79,9 @@ class IsolatedChild(Child):
         abilities = {"batches": False, "interleaves": False, "keys": False, "machines": True}
         return super().hello() | abilities | {"hosted": self.program}
 
+    def finishes(self) -> bool:
+        return any(getattr(it, "must_return", False) for it in self.roles or [self.protocol])
+
     def copy(self, fields: list[int]) -> None:
         if fields[0] in self.peers:
             self.copy_errors[fields[1]] = TypeError("it is a running program")
@@ -125,8 +128,7 @@ class IsolatedChild(Child):
 
     def violation(self, check: Check, peer: _Peer | None, world: World, memory: object) -> str | None:
         why = self.reason(check, peer, world, memory)
-        is_scripted = any(getattr(it, "must_return", False) for it in self.roles or [self.protocol])
-        if why and check.rule.at_end and self.is_premature and not is_scripted:
+        if why and check.rule.at_end and self.is_premature and not self.finishes():
             raise Refusal(f"{check.name} gets no verdict: {ENDED_AT_START}")
         return why
 

@@ -17,6 +17,8 @@ pub(super) struct Extensions {
     pub(super) coverage: Vec<CoverageInfo>,
     /// Whether the child accepts all client calls, so that the host can skip validating each one.
     pub(super) accepts_calls: bool,
+    /// Whether its peers are meant to say that they are done, as opposed to running for ever.
+    pub(super) finishes: bool,
     /// Whether the child can hold several runs at once, and accepts further commands before it has replied to a query.
     pub(super) interleaves: bool,
     /// Whether each peer is a process on a simulated machine. Without `hosted`, the child asks to be started confined.

@@ -205,6 +205,11 @@ pub trait Runnable: Send + Sync {
         false
     }
 
+    /// Whether this is an external program whose peers are known to be meant to finish.
+    fn finishes(&self) -> bool {
+        false
+    }
+
     /// Aims a plan's faults and calls that are for all peers at those that take them, such as servers and clients.
     fn aim(&self, plan: &mut Plan) {
         let _ = plan;

@@ -208,6 +208,10 @@ impl Runnable for External {
         matches!(operation, Ok(None))
     }
 
+    fn finishes(&self) -> bool {
+        self.pool.as_ref().is_some_and(|pool| pool.finishes())
+    }
+
     fn is_eventual(&self) -> bool {
         self.pool.as_ref().is_some_and(|pool| pool.is_eventual())
     }

@@ -1,0 +1,1 @@
+../../../python/rumormill/_finishing.py
