@@ -117,8 +117,8 @@ impl Splitter {
         row.text.clear();
         row.ends.clear();
         match self.separator {
-            // MovieLens files and Markdown tables do not use quoting.
-            "::" | "|" => {
+            // MovieLens files do not use quoting.
+            "::" => {
                 for cell in text.split(self.separator) {
                     row.push(cell);
                 }

@@ -17,6 +17,14 @@ fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 }
 
 #[test]
+fn a_quoted_cell_may_hold_its_separator() {
+    for separator in [",", ";", "\t", "|"] {
+        let text = "id_genres\n1_\"Comedy_Romance\"\n2_Drama\n".replace('_', separator);
+        assert_eq!(rows(text.as_bytes()).unwrap()[1], ["1".to_string(), format!("Comedy{separator}Romance")]);
+    }
+}
+
+#[test]
 fn encoding_line_ending_and_separator_are_detected() {
     let plain = "id,name\n1,Café\n2,x\n";
     let mut files = vec![
