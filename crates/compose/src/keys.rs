@@ -3,6 +3,7 @@
 use crate::error::{Result, suggest};
 use crate::node::Node;
 use crate::notes::Notes;
+use crate::options;
 
 pub(crate) const REMOVE: &str = "remove it";
 
@@ -29,6 +30,8 @@ impl Keys {
                 if !mapping.items_at(&entry.key).is_empty() {
                     notes.refuse(entry, format!("{name} is not supported"), advice);
                 }
+            } else if is_misspelt_extension(&entry.key) {
+                return Err(entry.error(format!("unknown key {name}"), format!("did you mean {}?", options::EXTENSION)));
             } else if !is_in(self.read) && !entry.key.starts_with("x-") {
                 let known = self.read.split_whitespace().chain(self.ignored.split_whitespace());
                 let advice = suggest(&entry.key, known, "check its indentation; keys of your own start with x-");
@@ -37,6 +40,11 @@ impl Keys {
         }
         Ok(())
     }
+}
+
+/// Whether a key is probably meant to be ours. As an extension of the user's, it would drop their tests unnoticed.
+fn is_misspelt_extension(key: &str) -> bool {
+    key != options::EXTENSION && strsim::levenshtein(&key.to_lowercase(), options::EXTENSION) <= 2
 }
 
 pub(crate) const TOP: Keys = Keys {

@@ -38,7 +38,7 @@ impl<'a> Builder<'a> {
     fn event(&mut self) -> Result<Option<(Event<'a>, u32)>> {
         for parsed in &mut self.parser {
             let (event, span) = parsed.map_err(|error| {
-                let advice = "check quotes and indentation, and replace tabs and no-break spaces";
+                let advice = "check quotes, aliases and indentation, and replace tabs and no-break spaces";
                 Error::new(error.marker().line() as u32, format!("invalid YAML: {}", error.info()), advice)
             })?;
             match event {

@@ -20,6 +20,14 @@ fn unsupported_keys() {
 }
 
 #[test]
+fn a_misspelt_extension_of_ours_is_not_taken_for_one_of_the_user() {
+    for key in ["x-rumormil", "x-rumourmill", "x-Rumormill"] {
+        assert_refused(&format!("{key}: {{may_die: true}}"), 4, "did you mean x-rumormill?");
+    }
+    assert!(load(&service("x-rumormill-defaults: {}")).is_ok());
+}
+
+#[test]
 fn all_refusals_are_listed_with_the_option_that_avoids_them() {
     let text = "services:
   proxy: {image: i, volumes: ['./engine.sock:/run/engine.sock'], gpus: all}
