@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use rumormill::core::property::current_name;
-use rumormill::trace::Run;
+use rumormill_trace::Run;
 use serde_json::Value;
 
 use crate::fixture;

@@ -3,7 +3,7 @@
 use rumormill::core::plan::{Plan, Timed};
 use rumormill::core::property::Gap;
 use rumormill::core::{Duration, Parameters, Topology};
-use rumormill::experiment::{Experiment, Values};
+use rumormill_experiment::{Experiment, Values};
 
 use crate::fixture;
 

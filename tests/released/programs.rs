@@ -12,8 +12,8 @@ extern crate self as my_service;
 use std::fs;
 use std::path::Path;
 
-use rumormill::experiment::Experiment;
 use rumormill::prelude::{ParameterError, Parameters};
+use rumormill_experiment::Experiment;
 use tokio_service::{Client, serve};
 
 include!(concat!(env!("OUT_DIR"), "/modules.rs"));

@@ -158,7 +158,7 @@ fn check_column(way: Way, run: fn(Defect) -> (i32, String)) {
 #[test]
 fn every_kind_of_program_has_a_column() {
     // The enum is non-exhaustive, but serde's error lists all its variants.
-    let error = serde_json::from_str::<rumormill::experiment::ProgramKind>("\"\"").unwrap_err().to_string();
+    let error = serde_json::from_str::<rumormill_experiment::ProgramKind>("\"\"").unwrap_err().to_string();
     let kinds: Vec<&str> = error.split('`').skip(3).step_by(2).collect();
     assert!(kinds.len() >= KINDS.len() && kinds.iter().all(|kind| KINDS.contains(kind)), "{kinds:?}");
 }

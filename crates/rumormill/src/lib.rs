@@ -6,7 +6,7 @@
 //! | `charts` | `charts`: hierarchical statecharts |
 //! | `net` | `net`: real peers over QUIC |
 //! | `mesh` | `mesh`: statecharts that communicate across processes |
-//! | `lab` | `lab()`, the command line and the lab without any built-in system; `experiment`, `run`, `trace` |
+//! | `lab` | `lab()`, the command line and the lab without any built-in system |
 //! | `systems` | all of the above, and the built-in systems: `protocols` and `community`, their experiments and commands |
 //! | `jobs` | `systems`, and `ring map` with its WebAssembly interpreter |
 //! | `workbench` | `lab`, every built-in experiment and the `rumormill` program, without the systems' servers |
@@ -40,10 +40,7 @@ pub use rumormill_mesh as mesh;
 pub use rumormill_net as net;
 
 #[cfg(feature = "lab")]
-pub use {
-    rumormill_cli::{self as cli, Lab, new},
-    rumormill_experiment as experiment, rumormill_run as run, rumormill_trace as trace,
-};
+pub use rumormill_cli::{self as cli, Lab};
 
 #[cfg(feature = "systems")]
 pub use rumormill_community_service as community;
