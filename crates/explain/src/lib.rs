@@ -282,7 +282,9 @@ fn list_steps(analysis: &Analysis<'_>, selection: &Selection, explanation: &mut 
         explanation.remarks.push(format!("Folded: {}.", selection.folded.join(", and ")));
     }
     if shown.iter().any(|step| narrate::has_marks(whole, passing_output, step)) {
-        explanation.remarks.push("! marks a note that its peer lacks in a passing run, numbers aside.".into());
+        explanation
+            .remarks
+            .push("! marks a line that the same peer does not log in a passing run, even with other numbers.".into());
     }
 }
 

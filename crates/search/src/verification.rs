@@ -322,7 +322,7 @@ impl Verification {
         if self.has_new_faults {
             write!(f, "{verdict}: a new search has the same finding, maybe by another bug")
         } else if self.runs > 0 {
-            write!(f, "{verdict}: the saved run passes, but not run {} of those with other timing", self.runs)
+            write!(f, "{verdict}: the saved run passes, but fails with other timing, at attempt {}", self.runs)
         } else {
             f.write_str(verdict)
         }

@@ -13,7 +13,7 @@ impl Story<'_> {
                 Some(rest) => (illness.peer, rest),
                 None => (0, illness.text.as_str()),
             };
-            self.add(illness.time, peer, rank::ESSENTIAL, format!("{text}; it is never well again"));
+            self.add(illness.time, peer, rank::ESSENTIAL, format!("{text}; it never recovers"));
         }
     }
 
