@@ -132,7 +132,7 @@ impl Deployment {
         timeout: Duration,
         open: OpenImage<'_>,
     ) -> Result<Arc<Self>, String> {
-        let mut servers = Servers::read(arguments)?;
+        let mut servers = Servers::read(&arguments)?;
         let visible = Vec::from_iter(servers.visible.iter().map(|path| folder.join(path)));
         let installation = installation.showing(&visible);
         container::create_all(&mut servers.hosts, folder, &installation.root, open)?;

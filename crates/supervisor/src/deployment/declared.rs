@@ -170,11 +170,11 @@ pub(crate) enum File {
 }
 
 impl Servers {
-    pub fn read(arguments: serde_json::Value) -> Result<Self, String> {
+    pub fn read(arguments: &serde_json::Value) -> Result<Self, String> {
         for host in arguments["hosts"].as_array().into_iter().flatten() {
             Declared::deserialize(host).map_err(|error| format!("servers: the host {}: {error}", host["name"]))?;
         }
-        let mut servers: Self = serde_json::from_value(arguments).map_err(|error| format!("servers: {error}"))?;
+        let mut servers = Self::deserialize(arguments).map_err(|error| format!("servers: {error}"))?;
         servers.add_http_client()?;
         let hosts = &servers.hosts;
         if !(1..=HOSTS_MAX).contains(&hosts.len()) {
