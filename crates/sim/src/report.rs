@@ -9,7 +9,6 @@ use rumormill_core::{Instant, Outcome};
 use serde::{Deserialize, Serialize};
 
 use crate::Digest;
-use crate::subject::RunError;
 
 /// For example `1 fault` or `2 faults`.
 pub fn counted(count: usize, noun: &str) -> String {
@@ -62,17 +61,6 @@ impl Report {
             return Refusal::in_stored(self.failure_text());
         }
         self.refused().map(Refusal::why)
-    }
-
-    /// Checks that the run was not [refused](Report::refusal).
-    ///
-    /// # Errors
-    /// When it was.
-    pub fn check_accepted(&self) -> Result<(), RunError> {
-        match self.refusal() {
-            Some(why) => Err(RunError::Refused(why.into())),
-            None => Ok(()),
-        }
     }
 
     /// Like [`Report::refusal`], with its kind.

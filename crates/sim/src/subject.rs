@@ -116,6 +116,19 @@ pub enum RunError {
     Panic(Complaint),
 }
 
+impl Report {
+    /// Checks that the run was not [refused](Report::refusal).
+    ///
+    /// # Errors
+    /// When it was.
+    pub fn check_accepted(&self) -> Result<(), RunError> {
+        match self.refusal() {
+            Some(why) => Err(RunError::Refused(why.into())),
+            None => Ok(()),
+        }
+    }
+}
+
 /// The purpose of a run, which determines what the run checks and records.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
