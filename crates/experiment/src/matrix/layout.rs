@@ -50,20 +50,25 @@ fn named_edges(rows: &[Row]) -> Option<Result<Vec<Row>, String>> {
         let [Some(from), Some(to), Some(time)] = ["from", "to", "time"].map(|name| column_named(header, name)) else {
             continue;
         };
-        // Notes below the table are narrower or wider than it.
         let mut body = &rows[index + 1..];
         while let [rest @ .., last] = body
-            && last.cells.len() != header.cells.len()
-            && !matches!(last.cells.get(time), Some(Cell::Number(_)))
+            && is_note(last, header, [from, to, time])
         {
             body = rest;
         }
-        // The title of a matrix whose cells are separated by spaces can have these words too.
-        if !body.iter().all(|row| could_be_matrix_row(row, body.len())) {
+        // The title of a matrix whose cells are separated by spaces can have these words among others.
+        let is_title = header.cells.len() > 3 && body.iter().all(|row| could_be_matrix_row(row, body.len()));
+        if !body.is_empty() && !is_title {
             return Some(body.iter().map(|row| edge(row, [from, to, time])).collect());
         }
     }
     None
+}
+
+/// Whether a last row is a note below the list: it has no time, and not the shape of the other rows.
+fn is_note(row: &Row, header: &Row, columns @ [.., time]: [usize; 3]) -> bool {
+    let has_time = matches!(row.cells.get(time), Some(Cell::Number(_)));
+    !has_time && (row.cells.len() != header.cells.len() || edge(row, columns).is_err())
 }
 
 fn could_be_matrix_row(row: &Row, sites: usize) -> bool {

@@ -18,12 +18,13 @@ fn parsed(text: &str, unit: Option<Unit>) -> (Vec<u32>, Vec<String>, Vec<String>
 #[test]
 fn the_header_of_an_edge_list_names_its_columns() {
     for text in [
-        "Time,To,From\n12.5,b,a\n80,c,a\n75.2,c,b\n",
+        "Time,To,From\n12.5,b,a\n80,c,a\n75.2,c,b\nSource: ping,,\n",
         "Pings\nfrom,to,time,remark\na,b,12.5,checked\na,c,80,\nb,c,75.2,slow link\nSource: ping\n",
     ] {
         let (times, names, _) = parsed(text, None);
         assert_eq!((&times[..], names.join("")), (&TIMES[..], "abc".into()), "{text}");
     }
+    assert_eq!(parsed("time,from,to\n12.5,1,2\n80,1,3\n75.2,2,3\n", None).0, TIMES);
     assert_eq!(parsed(&format!("time from row to column\n{}", PLAIN.replace(',', " ")), None).0, TIMES);
     let error = read("from,to,time\na,b,about 12\nb,a,12\n".as_bytes(), None).unwrap_err();
     assert!(error.contains("line 2: \"about 12\" is not a round-trip time"), "{error}");
