@@ -77,7 +77,9 @@ fn etcd_is_linearizable_unless_its_reads_are_serializable() {
 fn etcd_survives_a_rolling_upgrade_and_its_check_notices_if_there_was_none() {
     let path = path_with("etcd-3.5");
     let experiment = root().join("examples/servers/etcd-upgrade.star");
-    command(&path, &experiment, "explore --no-guidance --seeds=1..10").expect(0).expect_stdout(&["30 set_command"]);
+    command(&path, &experiment, "explore --verbose --no-guidance --seeds=1..10")
+        .expect(0)
+        .expect_stdout(&["30 set_command"]);
     command(&path, &experiment, "run --no-record --json --new=etcd").expect(1).expect_stdout(&["etcdcluster"]);
 }
 

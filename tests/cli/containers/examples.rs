@@ -31,7 +31,7 @@ fn a_crash_runs_a_job_twice_unless_fixed(example: &str, duration: &str) {
     let explore = format!("explore compose.yaml --threads 1 --table=false --duration {duration}");
     let found = as_ordinary_user(&project, ("FIXED", "0"), &format!("{explore} --crashes")).expect(1);
     assert!(!found.out.contains("Two runs with these settings differ"), "{}", found.out);
-    found.expect_stdout(&["\"No job runs twice\" fails at tester", "worker restarts", "its last step"]);
+    found.expect_stdout(&["\"No job runs twice\" fails at tester", "worker  restarts", "Cause: at"]);
     as_ordinary_user(&project, ("FIXED", "1"), &format!("{explore} --power-cuts --no-guidance --seeds 1..40"))
         .expect(0);
 }
