@@ -70,7 +70,7 @@ fn etcd_is_linearizable_unless_its_reads_are_serializable() {
     let path = path_with("etcd");
     let experiment = root().join("examples/servers/etcd.star");
     command(&path, &experiment, "explore --no-guidance --seeds=1..50").expect(0).expect_stdout(&["linearizable"]);
-    command(&path, &experiment, "explore --reads=serializable").expect(1).expect_stdout(&["linearizable at"]);
+    command(&path, &experiment, "explore --reads=serializable").expect(1).expect_stdout(&["linearizable was violated"]);
 }
 
 #[test]
