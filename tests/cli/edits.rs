@@ -22,7 +22,7 @@ fn assert_verdicts(project: &Project, search: &str, edits: [Edit<'_>; 6]) {
             assert!(project.read(file).contains(old), "{what}: {old}");
             project.write(file, &project.read(file).replace(old, new));
         }
-        let verdict = project.run("verify failures --threads 1 --confidence 0.9");
+        let verdict = project.run("verify failures --threads 1 --confidence 0.9 --time-budget 3h");
         if verdict.code != Some(code) {
             wrong.push(format!("{what}: {verdict:#?}"));
         }

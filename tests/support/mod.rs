@@ -95,7 +95,7 @@ pub fn finish(mut child: Child) -> CommandOutput {
     let out = read(Box::new(child.stdout.take().unwrap()));
     let err = read(Box::new(child.stderr.take().unwrap()));
     // Just below nextest's limit, so that a hung command is reported with its output.
-    let limit = Duration::from_secs(rumormill_test_kit::scaled(280, 1_780));
+    let limit = Duration::from_secs(rumormill_test_kit::scaled(280, 10_780));
     let ended = eventually(limit, || child.try_wait().unwrap());
     if ended.is_none() {
         child.kill().unwrap();

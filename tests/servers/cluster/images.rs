@@ -59,7 +59,7 @@ fn searches_with_images_match_local_results_and_copy_each_image_once() {
     cluster.write_script("make-project", MAKE_PROJECT);
     cluster.submit("bin/make-project").expect(0);
     let search = format!("WORD=ping {SEARCH} --json");
-    let local = cluster.submit(&search).expect(0).json();
+    let local = super::without_code(cluster.submit(&search).expect(0).json());
     let on_h2 = |command: &str| cluster.run(2, &cluster.configured(command)).expect(0).out;
 
     let ssh = format!("ssh://h2 --shards 2 {INSTALLED}");
