@@ -3,6 +3,7 @@
 mod coverage;
 mod debug;
 mod fixes;
+mod installed_files;
 mod instrumentation;
 mod mistakes;
 mod mutants;

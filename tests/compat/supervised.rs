@@ -52,9 +52,10 @@ fn a_saved_failure_still_strikes_at_its_site() {
 }
 
 #[test]
-fn a_saved_failure_of_format_2_still_cuts_the_power_after_a_fresh_first_start() {
-    let directory = fixture::unpack("hosts-2.tar.gz");
-    assert_still_fails(directory.path(), "first-id-seed-1", "no_error", "--sync=yes");
+fn a_saved_failure_of_format_2_or_3_still_cuts_the_power_after_a_fresh_first_start() {
+    for name in ["hosts-2.tar.gz", "hosts-3.tar.gz"] {
+        assert_still_fails(fixture::unpack(name).path(), "first-id-seed-1", "no_error", "--sync=yes");
+    }
 }
 
 #[test]

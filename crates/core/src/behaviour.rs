@@ -55,6 +55,10 @@ pub enum Behaviour {
     DockerRuntime,
     /// The threads of hosted code run by priorities, can lose their turn before a call, and wake spuriously.
     ThreadPriorities,
+    /// Installed files with similar paths have different inode numbers. This is the first rule of format 3.
+    DistinctInodes,
+    /// A service that starts again after a fault is waited for until it is well.
+    RestartsAreAwaited,
 }
 
 /// The behaviours of one run.
@@ -64,6 +68,7 @@ pub struct Behaviours(u64);
 impl Behaviours {
     const OF_0_1_2: Self = Self(0);
     const OF_0_1_3: Self = Self((1 << Behaviour::WriteBack as u32) - 1);
+    const OF_FORMAT_2: Self = Self((1 << Behaviour::DistinctInodes as u32) - 1);
     /// Those of a new run.
     pub const OF_TODAY: Self = Self(u64::MAX);
 
@@ -73,6 +78,7 @@ impl Behaviours {
         match host_format {
             0 => Self::OF_0_1_2,
             1 => Self::OF_0_1_3,
+            2 => Self::OF_FORMAT_2,
             _ => Self::OF_TODAY,
         }
     }

@@ -147,3 +147,27 @@ fn a_wrong_row_is_an_error() {
         row(&project, fault).expect(2).expect_stderr(&[advice]);
     }
 }
+
+#[test]
+fn a_service_gets_its_extra_start_only_once_its_dependency_is_well() {
+    let project = Project::with_shell(&[]);
+    let file = format!(
+        "volumes: {{v: }}
+services:
+  api: {{image: 'sh:1', init: true, command: /api, volumes: ['./api:/api', 'v:/v'], {AFTER_DB}}}
+  db:
+    image: sh:1
+    init: true
+    command: sh -c 'true >/v/up; sleep 6; printf x >>/v/db; echo up >/v/up; exec sleep infinity'
+    volumes: ['v:/v']
+    healthcheck: {{test: test -s /v/up, interval: 5s}}
+"
+    );
+    project.write("compose.yaml", &file);
+    // api exits unless db has got ready since api's last start.
+    project.script(
+        "api",
+        "read db </v/db; read old </seen; test \"$db\" != \"$old\" || exit 1; echo $db >/seen; exec sleep infinity",
+    );
+    row(&project, "'kill api and db for 2s'").expect(0);
+}

@@ -11,7 +11,7 @@ pub const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The version of today's rules for hosts. A plan without [`Fault::HostFormat`] has version 1, that of release 0.1.3,
 /// if it names a model of the file system. Otherwise it has version 0.
-pub const HOST_FORMAT: u32 = 2;
+pub const HOST_FORMAT: u32 = 3;
 
 /// Whether a power cut can lose what hosts have written, without a sync, while they first started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

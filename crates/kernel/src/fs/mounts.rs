@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::overlay::{join, node_at};
+use super::overlay::join;
 use super::{Entry, FileSystem, FileType, Node, Volume, volume_of};
 
 /// A place at which another device begins.
@@ -32,7 +32,8 @@ pub(super) fn split(path: &[u8]) -> (&[u8], &[u8]) {
 
 impl FileSystem {
     pub(crate) fn add_mount(&mut self, mount: Mount) {
-        let node = mount.volume.as_ref().map_or_else(|| node_at(&mount.path), |(volume, index)| volume.node(*index));
+        let node =
+            mount.volume.as_ref().map_or_else(|| self.node_at(&mount.path), |(volume, index)| volume.node(*index));
         mount.volume.iter().for_each(|(volume, _)| self.add_volume(volume));
         self.mounts.push(MountPoint { mount, node, entry: None });
     }

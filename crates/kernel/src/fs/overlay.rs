@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use libc::{EBUSY, EINVAL, EISDIR, ENOENT, ENOTDIR, ENOTEMPTY};
+use rumormill_core::behaviour::Behaviour;
 use rumormill_core::coverage::hash;
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::journal::Event;
 use super::{Contents, Entry, FileSystem, FileTime, FileType, Inode, Node, Owner, ROOT};
@@ -113,12 +115,15 @@ pub(super) fn join(directory: &[u8], name: &[u8]) -> Vec<u8> {
     [directory.strip_suffix(b"/").unwrap_or(directory), b"/", name].concat()
 }
 
-/// The number depends only on the path, so it is the same in each life of the host.
-pub(super) fn node_at(path: &[u8]) -> Node {
-    FIRST_LOWER_NODE + hash(path) % FIRST_LOWER_NODE
-}
-
 impl FileSystem {
+    /// Returns the number of a lower node. It depends only on the path, so it is the same in each life of the host.
+    pub(super) fn node_at(&self, path: &[u8]) -> Node {
+        // `hash` often collides for paths that differ in two neighbouring bytes, and a collision swaps two files.
+        let is_distinct = self.behaviours().has(Behaviour::DistinctInodes);
+        let number = if is_distinct { xxh3_64(path) } else { hash(path) };
+        FIRST_LOWER_NODE + number % FIRST_LOWER_NODE
+    }
+
     /// Lets the lower layer show through a directory that the host starts with.
     pub(crate) fn merge(&mut self, path: &str) {
         self.prepare(path, |inode| {
@@ -147,7 +152,7 @@ impl FileSystem {
             (None, None, Some(origin)) if !parent.hidden.contains(name) => join(origin, name),
             (None, None, _) => return Ok(None),
         };
-        let node = node_at(&path);
+        let node = self.node_at(&path);
         if self.lower.contains_key(&node) {
             return Ok(Some(node));
         }
@@ -170,7 +175,7 @@ impl FileSystem {
         if let Some(origin) = &inode.origin {
             for (name, kind) in lower.list(origin).unwrap_or_default() {
                 if !inode.hidden.contains(&name) {
-                    let node = node_at(&join(origin, &name));
+                    let node = self.node_at(&join(origin, &name));
                     entries.insert(name, (node, kind));
                 }
             }

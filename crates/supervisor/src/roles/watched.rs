@@ -6,6 +6,7 @@
 mod check;
 
 use rumormill_core::assertions::{ANY_CHECK, Standing};
+use rumormill_core::behaviour::Behaviour;
 use rumormill_core::escape::without_colours;
 use rumormill_core::facts::health::{HEALTH, Health};
 use rumormill_core::{Duration, Instant};
@@ -205,6 +206,9 @@ impl Role for Watched {
         if start == Start::Restart || cx.situation().incarnation > 0 {
             let health = *self.health.insert(if start == Start::Restart { Health::Restarted } else { Health::Ill });
             cx.publish(HEALTH, health as u64, format_args!("{} starts again", host.name(cx.config)));
+            if cx.situation().has(Behaviour::RestartsAreAwaited) {
+                lock(&cx.config.ailing)[host.number as usize - 1] = true;
+            }
         }
         if !host.is_awaited() {
             self.begin_checks(host, cx, false);
