@@ -17,6 +17,7 @@ pub(super) const REPLICA_REQUESTS: &[(&str, &str)] = &[
     ("gossip", "Gossip now"),
     ("offline", "Refuse calls"),
     ("overloaded", "Answer calls with \"overloaded\""),
+    ("isolated", "Ignore the other replicas"),
     ("online", "Accept calls again"),
     ("add 6", "At the primary: add a replica"),
     ("remove 2", "At the primary: remove a replica"),
@@ -38,8 +39,8 @@ impl<A: Workload> Launch for Store<A> {
         peer
     }
 
-    /// Both roles accept `status`. Replicas accept `online`, `offline`, `overloaded`, `gossip`, `add 6`, `remove 2` and
-    /// `evict 2`. Front ends accept operations such as `set x 5`, optionally prefixed with `forced` or `immediate`.
+    /// Both roles accept `status`. Replicas accept those of `REPLICA_REQUESTS`. Front ends accept operations such as
+    /// `set x 5`, optionally prefixed with `forced` or `immediate`.
     fn request(text: &str) -> Option<Request<A>> {
         let mut words = text.split_whitespace();
         let (first, second, third) = (words.next()?, words.next(), words.next());
@@ -47,6 +48,7 @@ impl<A: Workload> Launch for Store<A> {
             ("online", None, None) => Some(Request::Switch(Service::Online)),
             ("offline", None, None) => Some(Request::Switch(Service::Offline)),
             ("overloaded", None, None) => Some(Request::Switch(Service::Overloaded)),
+            ("isolated", None, None) => Some(Request::Switch(Service::Isolated)),
             ("gossip", None, None) => Some(Request::Gossip),
             ("status", None, None) => Some(Request::Status),
             ("add", Some(Some(peer)), None) => Some(Request::Change(AdminCommand::Add(peer))),

@@ -123,13 +123,14 @@ impl<A: Application> Protocol for Store<A> {
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message<A>) {
         match (self, message) {
             (Self::Replica(replica), Message::Calls(calls)) => replica.on_calls(cx, from, calls),
+            (Self::Replica(replica), Message::Manage { ticket, errand }) => replica.on_manage(cx, from, ticket, errand),
+            (Self::Replica(replica), _) if replica.service() == Service::Isolated => {}
             (Self::Replica(replica), Message::Gossip(gossip)) => replica.on_gossip(cx, from, *gossip),
             (Self::Replica(replica), Message::Pull { have }) => replica.on_pull(cx, from, &have),
             (Self::Replica(replica), Message::RequestSnapshotChunk { from: line, snapshot, place }) => {
                 replica.on_chunk_request(cx, from, (line, snapshot), &place);
             }
             (Self::Replica(replica), Message::SnapshotChunk(chunk)) => replica.on_chunk(cx, from, chunk),
-            (Self::Replica(replica), Message::Manage { ticket, errand }) => replica.on_manage(cx, from, ticket, errand),
             (Self::Replica(replica), Message::Consensus(message)) => replica.on_consensus_message(cx, from, *message),
             (Self::Replica(replica), Message::BeginBarrier(round)) => replica.on_stop(cx, from, round),
             (Self::Replica(replica), Message::BarrierAck { barrier, incarnation, held, time }) => {

@@ -51,7 +51,7 @@ pub struct ClientCall<A: Application> {
     pub timeout: Duration,
 }
 
-/// Whether a replica serves calls. It gossips in every state.
+/// Whether a replica serves calls. It gossips unless it is isolated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Service {
@@ -62,6 +62,8 @@ pub enum Service {
     Offline,
     /// Refuses all calls as overloaded until it is switched back.
     Overloaded,
+    /// Serves calls as far as it can alone: it sends no gossip, and ignores the other replicas.
+    Isolated,
 }
 
 /// An indication from a replica or a front end.

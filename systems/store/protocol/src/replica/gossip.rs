@@ -164,6 +164,9 @@ impl<A: Application> Replica<A> {
         why: GossipReason,
         mut finished: Vec<CallId>,
     ) {
+        if self.service == crate::Service::Isolated {
+            return;
+        }
         let is_waited_for = cx.config.ack.write_quorum() > 1;
         let Some(row) = self.members.row(peer) else { return };
         let mut since = since.cloned().unwrap_or_else(|| row.expected());

@@ -159,7 +159,7 @@ impl<A: Application> Replica<A> {
             _ if !self.unconfirmed.is_empty() => Some(Refusal::Fenced),
             Service::Offline => Some(Refusal::Offline),
             Service::Overloaded => Some(Refusal::Overloaded),
-            Service::Online => {
+            Service::Online | Service::Isolated => {
                 let overload = cx.config.overload;
                 (overload > 0.0 && cx.rng.chance(overload)).then_some(Refusal::Overloaded)
             }

@@ -195,7 +195,7 @@ impl<A: Application> Replica<A> {
         self.calls.len()
     }
 
-    /// Returns whether the replica is set to online, offline or overloaded.
+    /// Returns whether the replica is set to serve calls.
     #[must_use]
     pub fn service(&self) -> Service {
         self.service
@@ -304,8 +304,8 @@ impl<A: Application> Replica<A> {
             AdminCommand::Switch(service) => {
                 self.measure_service(cx, service);
                 self.service = service;
-                if service == Service::Offline {
-                    // An offline replica cannot act as the primary.
+                if matches!(service, Service::Offline | Service::Isolated) {
+                    // Such a replica cannot act as the primary.
                     self.transfer_leadership(cx);
                 }
                 cx.indicate(Indication::Switched(service));

@@ -104,7 +104,9 @@ impl<A: Application> Replica<A> {
 
     /// Traces a change of the service state.
     pub(super) fn measure_service(&self, cx: &mut Context<'_, Store<A>>, next: Service) {
-        for (name, state) in [("offline", Service::Offline), ("overloaded", Service::Overloaded)] {
+        let gauges =
+            [("offline", Service::Offline), ("overloaded", Service::Overloaded), ("isolated", Service::Isolated)];
+        for (name, state) in gauges {
             if (self.service == state) != (next == state) {
                 cx.measure(name, u64::from(next == state));
             }

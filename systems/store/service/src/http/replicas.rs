@@ -24,7 +24,7 @@ struct NewService {
 }
 
 fn service_schema() -> ObjectBuilder {
-    rumormill_service::openapi::one_of(&["online", "offline", "overloaded"])
+    rumormill_service::openapi::one_of(&["online", "offline", "overloaded", "isolated"])
 }
 
 #[derive(Serialize, ToSchema)]

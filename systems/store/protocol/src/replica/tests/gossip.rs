@@ -131,6 +131,22 @@ fn an_offline_replica_refuses_calls_but_keeps_gossiping() {
 }
 
 #[test]
+fn an_isolated_replica_exchanges_no_updates_until_it_is_online_again() {
+    let mut replicas = three(Ack::Fsync);
+    replicas[0].request(Request::Switch(Service::Isolated));
+    fill(&mut replicas[0], 1);
+    for _ in 0..3 {
+        gossip_round(&mut replicas);
+    }
+    assert_eq!([0, 1, 2].map(|n| inner(&replicas[n]).value().len()), [1, 0, 0]);
+    replicas[0].request(Request::Switch(Service::Online));
+    for _ in 0..3 {
+        gossip_round(&mut replicas);
+    }
+    assert_eq!([0, 1, 2].map(|n| inner(&replicas[n]).value().len()), [1, 1, 1]);
+}
+
+#[test]
 fn unacknowledged_records_are_resent_after_two_gossip_rounds() {
     let [mut first, ..] = three(Ack::Fsync);
     first.config.gossip_every = Duration::from_secs(1);

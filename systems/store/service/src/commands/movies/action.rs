@@ -156,6 +156,7 @@ pub(super) fn state(service: Service) -> &'static str {
         Service::Online => "online",
         Service::Offline => "offline",
         Service::Overloaded => "overloaded",
+        Service::Isolated => "isolated",
     }
 }
 
