@@ -7,6 +7,7 @@ use rumormill_core::explanation::named_peers;
 use rumormill_core::facts::Symptom;
 
 use super::cause::{self, Cause};
+use super::harm::Harms;
 use super::journal::{Journal, Step};
 use super::rank::{Clues, Scores};
 use super::runs::{Depth, Recorded};
@@ -32,13 +33,13 @@ pub(super) struct Analysis<'a> {
     /// The relevance of each step of `whole`.
     pub scores: Scores,
     /// The peers that the violation names.
-    named: BTreeSet<u32>,
+    pub named: BTreeSet<u32>,
     /// The ids of the steps that are of special interest: see [`Clues::targeted`].
     targeted: BTreeSet<usize>,
     /// The steps of the whole run that may be shown.
     all_candidates: Vec<Step>,
     /// The steps of the reduced run that may be shown, or `all_candidates` if there is no reduced run.
-    candidates: Vec<Step>,
+    pub candidates: Vec<Step>,
 }
 
 /// The steps that an explanation lists, and how they were chosen.
@@ -47,7 +48,9 @@ pub(super) struct Selection {
     pub steps: Vec<Step>,
     /// The peers that the violation names, or that have completed an operation which it cites.
     pub peers: BTreeSet<u32>,
-    /// The step that stands for the cause.
+    /// The step that has done the harm, if that is known. Machines have no fields by which to tell.
+    pub harmful: Option<Step>,
+    /// The step that stands for the cause: the harmful one, or else the one that was measured.
     pub decisive: Option<Step>,
     /// Whether the steps include every candidate of the whole run.
     pub is_complete: bool,
@@ -107,8 +110,19 @@ impl<'a> Analysis<'a> {
         self.reduced.unwrap_or(self.whole).journal.steps
     }
 
+    /// Returns the step that has done the harm. Only a step that the violation needs can be blamed. If none of those
+    /// is suspect, and no fault decides the failure, it is the step that has changed the state last.
+    fn harmful_step(&self, harms: &Harms<'_>) -> Option<Step> {
+        if self.explainer.has_machines() || self.reduced.is_none() {
+            return None;
+        }
+        let is_decided_by_fault = self.cause.step.is_some_and(|step| step.is_fault());
+        let revealing = self.candidates.last().filter(|_| !is_decided_by_fault && !self.explainer.is_at_end());
+        harms.worst(&self.candidates).or(revealing.copied())
+    }
+
     /// Chooses the steps to list.
-    pub fn select(&self) -> Selection {
+    pub fn select(&self, harms: &Harms<'_>) -> Selection {
         let explainer = self.explainer;
         let journal = &self.whole.journal;
 
@@ -136,7 +150,9 @@ impl<'a> Analysis<'a> {
 
         // The cause is listed only as a candidate. A per-message fault is none, because it may be scheduled long before
         // the message that it affects.
-        let decisive = self.cause.step.and_then(|step| explainer.shown_as(&step, &self.all_candidates));
+        let measured = self.cause.step.and_then(|step| explainer.shown_as(&step, &self.all_candidates));
+        let harmful = self.harmful_step(harms);
+        let decisive = harmful.or(measured);
         if steps.len() < STEPS_MAX {
             steps.extend(decisive);
         }
@@ -145,7 +161,7 @@ impl<'a> Analysis<'a> {
         steps.sort_by_key(|step| step.id);
         steps.dedup_by_key(|step| step.id);
         let is_complete = self.all_candidates.iter().all(|candidate| steps.iter().any(|step| step.id == candidate.id));
-        Selection { steps, peers, decisive, is_complete, is_sufficient, count_before_folding, folded }
+        Selection { steps, peers, harmful, decisive, is_complete, is_sufficient, count_before_folding, folded }
     }
 }
 

@@ -1,8 +1,8 @@
 //! Finds the moment that decides a failure.
 //!
 //! A *neighbour* is a run that branches off at some moment, with no further faults and another timing. The share of the
-//! neighbours that still fail rises over the run, and the step at which this curve jumps is the cause. Antithesis's
-//! causality analysis does the same.
+//! neighbours that still fail rises over the run, and the step at which this curve jumps decides the failure.
+//! Antithesis's causality analysis does the same.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,6 +19,7 @@ use rumormill_sim::subject::{Purpose, guarded};
 use rumormill_sim::{Report, Settings};
 
 use super::journal::{Input, Step};
+use super::narrate::seconds;
 use super::runs::Depth;
 use super::{Explainer, Recorded};
 
@@ -54,6 +55,12 @@ pub(super) struct Cause {
     pub passing: Option<Recorded>,
     /// Whether the time ran out during the measurement.
     is_cut_short: bool,
+}
+
+/// The step with which the sentence on the cause begins, and its description.
+pub(super) struct Lead {
+    pub step: Step,
+    pub text: String,
 }
 
 /// The shares of failing neighbours at two consecutive measured moments.
@@ -307,18 +314,30 @@ fn applied_faults<'a>(plan: &'a Plan, steps: &[Step]) -> Vec<AppliedFault<'a>> {
 }
 
 impl Cause {
-    /// Says in a sentence what was measured. `what` describes the step of the jump, if there is one.
-    pub fn describe(&self, what: Option<String>) -> String {
-        if let Some(what) = what
-            && let Some(Rise { before, after }) = self.rise
-        {
-            return format!(
-                "Cause: at {}, {what}. Of the runs that branch off just before, {} fail; just after, {}.",
-                time_of(after),
-                failures_of(before),
-                failures_of(after)
-            );
+    /// Names the cause, if a step leads it, and says what was measured.
+    pub fn describe(&self, lead: Option<Lead>) -> String {
+        let Some(Lead { step, text }) = lead else { return self.describe_without_step() };
+        let cause = format!("Cause: at {}, {text}.", seconds(step.time));
+        let Some(Rise { before, after }) = self.rise else { return cause };
+        let (low, high) = (failures_of(before), failures_of(after));
+        match self.step {
+            Some(measured) if measured.id == step.id => {
+                format!("{cause} Of the runs that branch off just before, {low} fail; just after, {high}.")
+            }
+            Some(measured) => format!(
+                "{cause} Of the runs that branch off just before the {} at {}, {low} fail; just after, {high}.",
+                if measured.is_fault() { "fault" } else { "step" },
+                time_of(after)
+            ),
+            None => format!(
+                "{cause} Of the runs that branch off at {}, {low} fail; at {}, {high}.",
+                time_of(before),
+                time_of(after)
+            ),
         }
+    }
+
+    fn describe_without_step(&self) -> String {
         if let Some(&first) = self.curve.first()
             && 2 * first.failures > first.runs
         {

@@ -13,12 +13,14 @@
 #![warn(clippy::disallowed_methods)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod abridge;
 mod analysis;
 mod cause;
 mod commands;
 mod details;
 mod exchanges;
 mod facts;
+mod harm;
 mod journal;
 mod losses;
 mod narrate;
@@ -161,13 +163,14 @@ impl Explainer<'_> {
     /// Analyzes the run, and writes each part of its explanation.
     fn explain(&self) -> Result<Explanation, ExplainError> {
         let analysis = Analysis::new(self)?;
-        let selection = analysis.select();
+        let harms = harm::Harms::new(&analysis);
+        let selection = analysis.select(&harms);
         let whole = &analysis.whole;
 
         let mut explanation = Explanation::default();
         explanation.names.clone_from(&whole.facts.names);
         list_steps(&analysis, &selection, &mut explanation);
-        story::tell(&analysis, &selection.steps, &mut explanation);
+        story::tell(&analysis, &harms, &selection, &mut explanation);
 
         let has_no_other_clue = self.is_at_end() && analysis.reduced.is_none() && whole.facts.operations.is_empty();
         if self.never_recovers() || has_no_other_clue {

@@ -10,6 +10,7 @@ use rumormill_core::{Instant, Link};
 use rumormill_sim::report::counted;
 
 use super::Recorded;
+use super::abridge::abridge;
 use super::details::{Details, Note, SentMessage, Write, WriteKind};
 use super::journal::{Input, Sent, Step};
 use super::output::Output;
@@ -220,8 +221,8 @@ fn describe_writes(writes: &[Write]) -> String {
 fn shorten_change(change: &Change) -> Change {
     Change {
         path: change.path.clone(),
-        before: change.before.as_ref().map(|value| shorten_to(value, VALUE_MAX)),
-        after: change.after.as_ref().map(|value| shorten_to(value, VALUE_MAX)),
+        before: change.before.as_ref().map(|value| abridge(value, VALUE_MAX)),
+        after: change.after.as_ref().map(|value| abridge(value, VALUE_MAX)),
     }
 }
 

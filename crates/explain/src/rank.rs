@@ -99,12 +99,11 @@ struct Scorer<'a> {
 
 impl<'a> Scorer<'a> {
     fn new(journal: &Journal, clues: &'a Clues<'a>) -> Self {
-        let quoted = clues.text.split('"').skip(1).step_by(2);
         let lost = journal.sends.values().filter(|sent| sent.loss.is_some());
         Self {
             clues,
             passing_behaviours: clues.passing.map(behaviours),
-            values: words(clues.text).filter(|word| is_value(word)).chain(quoted).collect(),
+            values: mentioned_values(clues.text),
             senders_of_lost: lost.filter_map(|sent| sent.origin).collect(),
             seen: BTreeSet::new(),
             latest_origins: BTreeMap::new(),
@@ -189,6 +188,12 @@ impl<'a> Scorer<'a> {
     }
 }
 
+/// Returns the keys, values and operations in the text of a violation.
+pub(super) fn mentioned_values(text: &str) -> BTreeSet<&str> {
+    let quoted = text.split('"').skip(1).step_by(2);
+    words(text).filter(|word| is_value(word)).chain(quoted).collect()
+}
+
 /// Returns the behaviours of all described steps of a journal.
 fn behaviours(journal: &Journal) -> BTreeSet<u64> {
     let mut behaviours = BTreeSet::new();
@@ -225,7 +230,7 @@ fn kind_of_change(change: &Change) -> u64 {
     hash(&(names, commas_before.cmp(&commas_after)))
 }
 
-fn is_field_name(name: &str) -> bool {
+pub(super) fn is_field_name(name: &str) -> bool {
     name.chars().all(|letter| letter.is_alphabetic() || letter == '_')
 }
 
@@ -240,7 +245,7 @@ fn kind_of_note(note: &Note) -> u64 {
     hash(&first_words)
 }
 
-fn words(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|letter: char| !letter.is_alphanumeric() && !matches!(letter, '#' | '.'))
         .map(|word| word.trim_matches('.'))
         .filter(|word| !word.is_empty())

@@ -17,11 +17,13 @@ use rumormill_core::Instant;
 use rumormill_core::explanation::{Explanation, Highlight};
 use rumormill_sim::report::counted;
 
-use super::analysis::Analysis;
+use super::analysis::{Analysis, Selection};
 use super::cause::Cause;
+use super::harm::Harms;
 use super::journal::Step;
 use super::losses::Loss;
 use super::narrate::{left_out, seconds};
+use super::wording::Room;
 use super::{Explainer, Recorded, wording};
 
 /// What a headline calls several servers, or unknown ones.
@@ -36,6 +38,8 @@ mod rank {
     pub const IMPORTANT: u8 = 1;
     pub const DETAIL: u8 = 2;
     pub const BACKGROUND: u8 = 3;
+    /// Behind all steps of a protocol.
+    pub const FILLER: u8 = 20;
 }
 
 /// A story while its events are collected.
@@ -44,6 +48,9 @@ struct Story<'a> {
     /// The whole run.
     run: &'a Recorded,
     cause: &'a Cause,
+    harms: &'a Harms<'a>,
+    /// The step that has done the harm, if one is suspect.
+    harmful: Option<Step>,
     /// The time at which the failure was visible.
     end: u64,
     events: Vec<Highlight>,
@@ -65,13 +72,13 @@ pub(super) fn end_of(explainer: &Explainer<'_>, run: &Recorded) -> u64 {
     last_end.unwrap_or(explainer.end())
 }
 
-/// Fills in the headline, the events and the cause. `shown` are the steps that the explanation lists.
-pub(super) fn tell(analysis: &Analysis<'_>, shown: &[Step], explanation: &mut Explanation) {
+/// Fills in the headline, the events and the cause.
+pub(super) fn tell(analysis: &Analysis<'_>, harms: &Harms<'_>, selection: &Selection, explanation: &mut Explanation) {
     let Analysis { explainer, whole: run, cause, scores, .. } = analysis;
     let has_machines = explainer.has_machines();
     let cites_operations = !run.facts.operations.is_empty();
 
-    let mut story = Story::new(explainer, run, cause);
+    let mut story = Story::new(analysis, harms, selection.harmful);
     story.add_faults();
     story.add_operations();
     story.add_losses();
@@ -86,15 +93,16 @@ pub(super) fn tell(analysis: &Analysis<'_>, shown: &[Step], explanation: &mut Ex
     }
     // Without cited calls, what machines say to each other is all that there is.
     if !has_machines || (!cites_operations && story.events.len() < FEW_EVENTS) {
-        story.add_steps(shown, scores);
+        story.add_steps(&selection.steps, &analysis.candidates, scores);
     }
     // The event of an operation begins with its number. It is told last in its instant, as the result of the others.
     story.events.sort_by_key(|event| (event.time, event.text.starts_with('#')));
 
     explanation.headline = wording::headline(&explainer.report, &run.facts.names, &story.system_name());
     explanation.curve.clone_from(&cause.curve);
-    explanation.cause = cause.step.map(|step| step.event);
-    explanation.turning_point = vec![cause.describe(cause.step.map(|step| story.short_sentence(&step)))];
+    let lead = story.lead();
+    explanation.cause = lead.as_ref().map(|lead| lead.step.event);
+    explanation.turning_point = vec![cause.describe(lead)];
     if (has_machines || cites_operations) && !story.events.is_empty() {
         explanation.story = story.lines();
     }
@@ -102,11 +110,14 @@ pub(super) fn tell(analysis: &Analysis<'_>, shown: &[Step], explanation: &mut Ex
 }
 
 impl<'a> Story<'a> {
-    fn new(explainer: &'a Explainer<'a>, run: &'a Recorded, cause: &'a Cause) -> Self {
+    fn new(analysis: &'a Analysis<'a>, harms: &'a Harms<'a>, harmful: Option<Step>) -> Self {
+        let Analysis { explainer, whole: run, cause, .. } = analysis;
         Self {
             explainer,
             run,
             cause,
+            harms,
+            harmful,
             end: end_of(explainer, run),
             events: Vec::new(),
             involved: BTreeSet::new(),
@@ -131,7 +142,8 @@ impl<'a> Story<'a> {
 
     /// Adds a step as an event. The cause is always essential, and another step is left out if it does nothing.
     fn add_step(&mut self, step: &Step, rank: u8) {
-        let sentence = self.sentence(step);
+        let is_important = rank <= rank::IMPORTANT || self.is_cause(step);
+        let sentence = self.sentence(step, if is_important { Room::TWO_LINES } else { Room::ONE_LINE });
         if self.is_cause(step) {
             self.add(step.time, sentence.peer, rank::ESSENTIAL, sentence.text);
         } else if sentence.text != wording::WAKES_UP {

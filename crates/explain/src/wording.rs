@@ -9,7 +9,8 @@ use rumormill_core::facts::{FileChange, Symptom};
 use rumormill_sim::Report;
 use serde_json::{Map, Value};
 
-use super::details::VIEW_PREFIX;
+use super::abridge::{abridge, split};
+use super::details::{VIEW_PREFIX, WriteKind};
 use super::narrate::{MARK, shorten_to};
 
 /// The maximum number of characters of a message that a step quotes.
@@ -17,6 +18,12 @@ const INPUT_MAX: usize = 90;
 
 /// The maximum number of changes that follow a step's input. The same limit applies to its effects.
 const RESULTS_MAX: usize = 4;
+
+/// The fewest characters to which a message is abridged.
+const MESSAGE_MIN: usize = 40;
+
+/// A longer key in a path or on a disk is a hash or an identifier.
+const KEY_MAX: usize = 16;
 
 /// The start of the key by which the Python SDK names a value's class.
 const PYTHON_TAG: &str = "py:";
@@ -275,59 +282,170 @@ pub(super) fn is_removal(change: &Change) -> bool {
 }
 
 /// Counts the items of a list such as `[1 1 2], 2 committed`.
-fn count_items(text: &str) -> usize {
+pub(super) fn count_items(text: &str) -> usize {
     let list = text.split(']').next().unwrap_or(text);
     list.split([' ', '[']).filter(|item| !item.is_empty()).count()
 }
 
-/// Describes a step without its peer's name: its input, its most visible changes, and its notes and other effects.
-pub(super) fn step(step: &Step, names: &Names) -> String {
-    // What a protocol publishes is meant for people, and its fields and its disk say the same again.
+/// The numbers of characters that the sentence of a protocol's step may have.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) struct Room {
+    whole: usize,
+    /// For the message, which gets less if the first clauses need that.
+    message: usize,
+    value: usize,
+    /// How many clauses come before the message's fields.
+    first_clauses: usize,
+}
+
+impl Room {
+    pub const ONE_LINE: Self = Self { whole: 98, message: 56, value: 32, first_clauses: 1 };
+    pub const TWO_LINES: Self = Self { whole: 184, message: 96, value: 44, first_clauses: 2 };
+}
+
+/// Describes a protocol's step without its peer's name: its input, and as many of its changes and effects as fit. The
+/// most telling change must be the first.
+pub(super) fn step_of_protocol(step: &Step, names: &Names, room: Room) -> String {
+    // What a protocol publishes is meant for people, and its disk says the same again.
     let has_views = step.changes.iter().any(is_of_view);
-
-    let mut changes: Vec<&Change> = step.changes.iter().filter(|change| !has_views || is_of_view(change)).collect();
-    changes.sort_by_key(|change| !is_removal(change));
-
-    let mut effects = Vec::new();
+    let mut changes = step.changes.iter().map(|change| abridged_change(change, room.value));
+    let mut clauses = Vec::from_iter(changes.next());
+    let mut lesser_effects = Vec::new();
     for effect in &step.effects {
-        let is_told = match effect.split(' ').next() {
-            Some("writes" | "deletes" | "becomes") => !has_views,
+        let effect = without_bytes(&decoded(effect.trim_start_matches(MARK).trim_start_matches("note: ")));
+        match effect.split(' ').next().unwrap_or_default() {
+            _ if effect.ends_with(" for the disk") => clauses.push(effect),
+            "writes" | "deletes" | "becomes" if has_views => {}
             // A message that matters is told when it arrives.
-            Some("sends") => step.changes.is_empty() || effect.contains("(lost"),
-            _ => true,
-        };
-        if is_told {
-            effects.push(effect.trim_start_matches(MARK).trim_start_matches("note: "));
+            "sends" if !step.changes.is_empty() && !effect.contains("(lost") => {}
+            "indicates" if has_views => lesser_effects.push(effect),
+            "writes" | "deletes" | "becomes" | "sends" | "reaches" => lesser_effects.push(effect),
+            _ if effect.starts_with('(') => {}
+            _ => clauses.push(abridge(&effect, 2 * room.value)),
         }
     }
-    effects.dedup();
+    let needed: usize = clauses.iter().take(room.first_clauses).map(|clause| clause.chars().count() + 2).sum();
+    clauses.extend(changes.take(RESULTS_MAX - 1));
+    clauses.extend(lesser_effects);
+    clauses.dedup();
 
-    let mut text = input_of(step, names);
-    for change in changes.into_iter().take(RESULTS_MAX) {
-        text += &format!("; {}", decoded(change.to_string().trim_start_matches(VIEW_PREFIX)));
+    let mut text = input_of(step, names, room, room.message);
+    let excess = (text.chars().count() + needed).saturating_sub(room.whole);
+    if excess > 0 {
+        let message = room.message.min(step.input.chars().count()).saturating_sub(excess);
+        text = input_of(step, names, room, message.max(MESSAGE_MIN));
     }
-    for effect in effects.into_iter().take(RESULTS_MAX) {
-        text += &format!("; {}", decoded(effect));
+    for (place, clause) in clauses.into_iter().enumerate() {
+        if place < room.first_clauses || text.chars().count() + "; ".len() + clause.chars().count() <= room.whole {
+            text += &format!("; {clause}");
+        }
     }
     text
 }
 
-/// Describes what a step handles, without its peer's name.
-fn input_of(step: &Step, names: &Names) -> String {
-    if let Some((from, sent, _)) = &step.sent {
-        let again = if step.summary.contains(" a duplicate ") { "a duplicate of " } else { "" };
-        let message = shorten_to(&decoded(without_envelopes(&step.input)), INPUT_MAX);
-        return format!("gets {again}{message} (from {}, sent at {:.3} s)", names.of(*from), sent.as_secs_f64());
+fn abridged_change(change: &Change, limit: usize) -> String {
+    let mut names = split(change.path.trim_start_matches(VIEW_PREFIX), ".");
+    for name in &mut names {
+        if name.len() > KEY_MAX {
+            *name = "…";
+        }
     }
-    let name = names.of(step.peer);
-    let headline = shorten_to(&decoded(&step.headline()), INPUT_MAX + name.len());
-    let rest = headline.strip_prefix(&name).unwrap_or(&headline);
-    rest.trim_start_matches("'s").trim_start().replacen("is asked: ", "is asked to ", 1)
+    let limit = if change.before.is_some() && change.after.is_some() { limit } else { 2 * limit };
+    let before = change.before.as_ref().map(|value| abridge(&decoded(value), limit));
+    let after = change.after.as_ref().map(|value| abridge(&decoded(value), limit));
+    Change { path: names.join("."), before, after }.to_string()
 }
 
-/// Like [`step`], without the workings of TCP.
-pub(super) fn step_of_machine(told: &Step, names: &Names) -> String {
-    let mut text = step(told, names).replace("sends TCP data", "sends data");
+/// Leaves out the encoded values of writes to a disk, and the keys that are no text.
+fn without_bytes(effect: &str) -> String {
+    if effect.starts_with(WriteKind::Unawaited.verb()) {
+        return "writes without waiting for the disk".into();
+    }
+    let mut parts = Vec::new();
+    for part in split(effect, ", ") {
+        let part = part.split_once(" = 0x").map_or(part, |(key, _)| key);
+        let (verb, key) = part.rsplit_once(' ').unwrap_or(("", part));
+        let is_binary = key.len() > KEY_MAX && key.bytes().all(|byte| byte.is_ascii_hexdigit());
+        parts.push(if is_binary { format!("{verb} a record").trim_start().to_string() } else { part.into() });
+    }
+    parts.dedup();
+    parts.join(", ")
+}
+
+/// Describes what a step of a protocol handles, without its peer's name. That input gets `limit` characters.
+fn input_of(step: &Step, names: &Names, room: Room, limit: usize) -> String {
+    let Some((from, sent, kind)) = &step.sent else {
+        let summary = without_subject(&step.summary, &names.of(step.peer));
+        if step.input.is_empty() {
+            return summary;
+        }
+        return format!("{summary}: {}", abridge(&decoded(&step.input), limit)).replacen(
+            "is asked: ",
+            "is asked to ",
+            1,
+        );
+    };
+    let message = abridge(&with_kind(&decoded(&without_envelopes(&step.input)), kind), limit);
+    let when = if room == Room::ONE_LINE { String::new() } else { format!(", sent at {:.3} s", sent.as_secs_f64()) };
+    format!("gets {}{message} (from {}{when})", duplicate_or_not(step), names.of(*from))
+}
+
+fn duplicate_or_not(step: &Step) -> &'static str {
+    if step.summary.contains(" a duplicate ") { "a duplicate of " } else { "" }
+}
+
+fn without_subject(sentence: &str, name: &str) -> String {
+    sentence.strip_prefix(name).unwrap_or(sentence).trim_start_matches("'s").trim_start().into()
+}
+
+/// Calls a message by its kind, as diagrams and faults do, if its own text has another name.
+fn with_kind(message: &str, kind: &str) -> String {
+    let start: String = message.chars().take(INPUT_MAX).collect();
+    if kind == "message" || letters_of(&start).contains(&letters_of(kind)) {
+        return message.into();
+    }
+    match message.split_once(" { ") {
+        Some((name, fields)) if name.chars().all(char::is_alphanumeric) => format!("{kind} {{ {fields}"),
+        _ => format!("{kind} {message}"),
+    }
+}
+
+fn letters_of(text: &str) -> String {
+    text.to_lowercase().replace(['-', '_'], "")
+}
+
+/// Describes a machine's step without its name, and without the workings of TCP: its input, its first changes, and its
+/// notes and other effects. Its data is text without fields, of which the start says most.
+pub(super) fn step_of_machine(step: &Step, names: &Names) -> String {
+    let name = names.of(step.peer);
+    let mut text = match &step.sent {
+        Some((from, sent, _)) => {
+            let message = shorten_to(&decoded(&step.input), INPUT_MAX);
+            let (again, from, sent) = (duplicate_or_not(step), names.of(*from), sent.as_secs_f64());
+            format!("gets {again}{message} (from {from}, sent at {sent:.3} s)")
+        }
+        None => {
+            let headline = shorten_to(&decoded(&step.headline()), INPUT_MAX + name.len());
+            without_subject(&headline, &name).replacen("is asked: ", "is asked to ", 1)
+        }
+    };
+    let has_views = step.changes.iter().any(is_of_view);
+    for change in step.changes.iter().filter(|change| !has_views || is_of_view(change)).take(RESULTS_MAX) {
+        text += &format!("; {}", decoded(change.to_string().trim_start_matches(VIEW_PREFIX)));
+    }
+    let mut effects = Vec::new();
+    for effect in &step.effects {
+        // A message that matters is told when it arrives.
+        if !effect.starts_with("sends ") || step.changes.is_empty() || effect.contains("(lost") {
+            effects.push(effect.trim_start_matches(MARK).trim_start_matches("note: "));
+        }
+    }
+    effects.dedup();
+    for effect in effects.into_iter().take(RESULTS_MAX) {
+        text += &format!("; {}", decoded(effect));
+    }
+
+    text = text.replace("sends TCP data", "sends data");
     while let Some(start) = text.find(" (TCP ")
         && let Some(length) = text[start..].find(')')
     {
@@ -348,8 +466,9 @@ pub(super) fn hide_output(step: &mut Step) {
     step.effects.retain(|effect| !effect.trim_start_matches(MARK).starts_with("note: "));
 }
 
-/// Returns the innermost message: `Vote { term: 2 }` of `Raft(Message { id: 1, body: Vote { term: 2 } })`.
-fn without_envelopes(mut message: &str) -> &str {
+/// Returns the innermost message, with those fields of its envelope that are not 0: `Vote { term: 2, yes: true }` of
+/// `Raft(Message { id: 0, term: 2, body: Vote { yes: true } })`.
+fn without_envelopes(mut message: &str) -> String {
     if let Some((variant, rest)) = message.split_once('(')
         && variant.chars().all(char::is_alphabetic)
         && let Some(content) = rest.strip_suffix(')')
@@ -358,13 +477,20 @@ fn without_envelopes(mut message: &str) -> &str {
     {
         message = content;
     }
-    if let Some((_, rest)) = message.split_once(", body: ")
-        && let Some(body) = rest.strip_suffix(" }")
-        && body.starts_with(char::is_uppercase)
-    {
-        message = body;
+    let Some((envelope, rest)) = message.split_once(", body: ") else { return message.into() };
+    let (Some((_, fields)), Some(body)) = (envelope.split_once(" { "), rest.strip_suffix(" }")) else {
+        return message.into();
+    };
+    if !body.starts_with(char::is_uppercase) {
+        return message.into();
     }
-    message
+    let mut fields = split(fields, ", ");
+    fields.retain(|field| !field.ends_with(": 0"));
+    match body.split_once(" { ") {
+        _ if fields.is_empty() => body.into(),
+        Some((name, own)) => format!("{name} {{ {}, {own}", fields.join(", ")),
+        None => format!("{body} {{ {} }}", fields.join(", ")),
+    }
 }
 
 #[test]

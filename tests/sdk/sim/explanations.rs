@@ -154,8 +154,8 @@ fn safety_violation_is_reduced_to_necessary_steps() {
         "(sent in step 3, 160 ms earlier): Store { padding: \"x\", value: 13 }",
         "value: 14 → 13",
         "note: stored 13",
-        "Cause: at 0.305 s, delay the next \"Store\" message by 150 ms.",
-        "just before, 0 of 24 fail; just after, 24 of 24.",
+        "Cause: at 0.460 s, peer 2 gets Store { value: 13, … } (from peer 1, sent at 0.300 s); value: 14 → 13",
+        "just before the fault at 0.305 s, 0 of 24 fail; just after, 24 of 24.",
         "Final states  peer 1  peer 2\nvalue         14      13\n",
     ] {
         assert!(text.contains(part), "{part:?} is not in\n{text}");

@@ -53,21 +53,42 @@ impl Share {
     }
 }
 
-/// Wraps a text into at most so many lines. Its end often has the result, so a longer one loses its middle.
+/// Wraps a text into at most so many lines. Its end often has the result, so a longer one loses its middle,
+/// but no part of a value.
 #[doc(hidden)]
 #[must_use]
 pub fn fit(text: &str, width: usize, lines_max: usize) -> Vec<String> {
     let text = String::from_iter(text.trim_end().chars().map(|it| if it.is_control() { ' ' } else { it }));
     let mut lines = wrap(&text, width);
-    if lines.len() > lines_max {
-        // Wrapping a text backwards gives its last whole words.
-        let backwards = |text: &str| String::from_iter(text.chars().rev());
-        let tail = backwards(&wrap(&backwards(&text), width / 3)[0]);
-        lines.truncate(lines_max);
-        let last = &mut lines[lines_max - 1];
-        *last = format!("{} … {tail}", wrap(last, width - tail.chars().count() - 3)[0]);
+    if lines.len() <= lines_max {
+        return lines;
     }
+    let mut tail = "";
+    for (space, _) in text.rmatch_indices(' ').take_while(|(space, _)| text[*space..].chars().count() <= width / 3) {
+        if is_outside_values(&text[..space]) {
+            tail = &text[space..];
+        }
+    }
+    lines.truncate(lines_max);
+    lines[lines_max - 1] = wrap(&lines[lines_max - 1], width - tail.chars().count() - 2).swap_remove(0);
+    // The head ends between two values, unless it would then lose its whole first line.
+    let mut whole = lines.clone();
+    while !is_outside_values(&whole.join(" ")) {
+        let Some(last) = whole.pop() else { break };
+        whole.extend(last.rsplit_once(' ').map(|(rest, _)| rest.to_string()));
+    }
+    if !whole.is_empty() && wrap(&format!("{} …{tail}", whole[whole.len() - 1]), width).len() == 1 {
+        lines = whole;
+    }
+    let last = lines.len() - 1;
+    lines[last] += &format!(" …{tail}");
     lines
+}
+
+/// Returns whether a text has closed all its brackets and quotes.
+fn is_outside_values(text: &str) -> bool {
+    let count = |marks: &[char]| text.matches(marks).count();
+    count(&['(', '[', '{', '⟨']) <= count(&[')', ']', '}', '⟩']) && count(&['"']).is_multiple_of(2)
 }
 
 /// Like [`fit`], but first leaves out whole clauses between the first and the last.
@@ -77,8 +98,7 @@ fn fit_clauses(text: &str, width: usize, lines_max: usize) -> Vec<String> {
     let with_last = (1..leading.len()).rev().map(|kept| format!("{}; …; {last}", leading[..kept].join("; ")));
     let only_first = leading.first().map(|first| format!("{first}; …"));
     let mut versions = [text.to_string()].into_iter().chain(with_last).chain(only_first);
-    // Half of a long clause says more than a nearly empty line.
-    let fitting = versions.find(|version| wrap(version, width).len() <= lines_max).filter(|it| it.len() >= width / 2);
+    let fitting = versions.find(|version| wrap(version, width).len() <= lines_max);
     fit(fitting.as_deref().unwrap_or(text), width, lines_max)
 }
 
@@ -163,4 +183,11 @@ fn a_long_event_loses_whole_clauses() {
     let text = "gets Vote; term: 1 → 2; votes: 0 → 1; becomes leader";
     assert_eq!(fit_clauses(text, 45, 1), ["gets Vote; term: 1 → 2; …; becomes leader"]);
     assert_eq!(fit_clauses(text, 20, 1), ["gets Vote; …"]);
+}
+
+#[test]
+fn a_long_text_loses_whole_values() {
+    let text = "peer 1 gets Gossip { from: 3, held: [1, 2, 3] } and then says \"no more of it\" and stops";
+    assert_eq!(fit(text, 45, 1), ["peer 1 gets Gossip … and stops"]);
+    assert_eq!(fit(text, 75, 1), ["peer 1 gets Gossip { from: 3, held: [1, 2, 3] } and then says … and stops"]);
 }

@@ -44,6 +44,13 @@ impl<'a> Story<'a> {
         for FaultStep { step, fault } in faults {
             let rank = if key_faults.contains(&step.id) {
                 rank::ESSENTIAL
+            } else if !self.explainer.has_machines() {
+                // The steps of a protocol show what its faults have done.
+                match fault {
+                    Fault::Restart { .. } => rank::BACKGROUND,
+                    Fault::Crash { .. } | Fault::Kill { .. } => rank::BACKGROUND + 2,
+                    _ => rank::FILLER,
+                }
             } else if is_recovery(fault) {
                 rank::DETAIL
             } else {

@@ -8,6 +8,7 @@ use rumormill_sim::calls;
 use rumormill_sim::engine::TypedControl;
 
 use super::{Story, rank};
+use crate::abridge::abridge;
 use crate::exchanges::{self, Delivery, Exchange};
 use crate::facts::Operation;
 use crate::journal::Step;
@@ -77,13 +78,13 @@ impl<'a> Story<'a> {
     /// Tells an operation at the time of its reply, or at that of its call if it has no reply.
     fn add_operation(&mut self, operation: &Operation, rank: u8) {
         let prefix = if self.is_final_read(operation) { "final " } else { "" };
-        let call = format!("#{} {prefix}{}", operation.id, shorten_to(&wording::operation(&operation.text), QUOTE_MAX));
+        let call = format!("#{} {prefix}{}", operation.id, abridge(&wording::operation(&operation.text), QUOTE_MAX));
         let Some(reply) = &operation.reply else {
             let caller = operation.owner.or(self.run.facts.client_of(operation));
             self.add(operation.invoked, caller.unwrap_or(0), rank, format!("{call}: no reply"));
             return;
         };
-        let result = shorten_to(&wording::reply(&operation.text, &reply.text), QUOTE_MAX);
+        let result = abridge(&wording::reply(&operation.text, &reply.text), QUOTE_MAX);
         let text = format!("{call}: {result} (called at {})", seconds(operation.invoked));
         self.add(reply.time, reply.peer, rank, text);
         if self.explainer.has_machines() && rank == rank::ESSENTIAL {

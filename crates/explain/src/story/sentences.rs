@@ -3,13 +3,15 @@
 use rumormill_core::plan::Fault;
 
 use super::Story;
+use crate::abridge::split;
+use crate::cause::Lead;
 use crate::details::Details;
 use crate::journal::{Input, Step};
-use crate::narrate::{self, shorten_to};
-use crate::wording;
+use crate::narrate;
+use crate::wording::{self, Room};
 
 /// The maximum number of characters shown of the cause.
-const CAUSE_MAX: usize = 130;
+const CAUSE_MAX: usize = 220;
 
 /// A sentence whose subject is kept apart.
 pub(super) struct Sentence {
@@ -19,14 +21,14 @@ pub(super) struct Sentence {
 }
 
 impl Story<'_> {
-    pub(super) fn sentence(&self, step: &Step) -> Sentence {
+    pub(super) fn sentence(&self, step: &Step, room: Room) -> Sentence {
         match self.explainer.fault(step) {
             Some(fault) => self.sentence_of_fault(step, fault),
-            None => Sentence { peer: step.peer, text: self.describe_activation(step) },
+            None => Sentence { peer: step.peer, text: self.describe_activation(step, room) },
         }
     }
 
-    fn describe_activation(&self, step: &Step) -> String {
+    fn describe_activation(&self, step: &Step, room: Room) -> String {
         let names = &self.run.facts.names;
         let details = self.run.journal.details.get(&step.id);
         let mut told = narrate::alone(self.run, step);
@@ -47,7 +49,8 @@ impl Story<'_> {
             }
             wording::step_of_machine(&told, names)
         } else {
-            wording::step(&told, names)
+            told.changes = self.harms.telling_changes(step);
+            wording::step_of_protocol(&told, names, room)
         };
         // The violation has the traceback.
         if let Some(start) = text.find(": Traceback") {
@@ -84,9 +87,22 @@ impl Story<'_> {
             .any(|loss| loss.peer == peer && loss.written.is_none_or(|written| written <= time) && time <= loss.booted)
     }
 
+    /// Returns the step that leads the cause: the harmful one, or else the one that was measured. If the harm is what
+    /// a restart has lost, that is the crash before it.
+    pub(super) fn lead(&self) -> Option<Lead> {
+        if let (Some(crash), Some(restart)) = (self.cause.step, &self.harmful)
+            && self.harms.follows_decisive_crash(restart)
+        {
+            let restart = self.sentence(restart, Room::TWO_LINES).text;
+            return Some(Lead { step: crash, text: format!("{}, and {restart}", self.whole_sentence(&crash)) });
+        }
+        let step = self.harmful.or(self.cause.step)?;
+        Some(Lead { step, text: self.whole_sentence(&step) })
+    }
+
     /// Returns the sentence of a step with its subject, short enough to quote it as the cause.
-    pub(super) fn short_sentence(&self, step: &Step) -> String {
-        let Sentence { peer, text } = self.sentence(step);
+    fn whole_sentence(&self, step: &Step) -> String {
+        let Sentence { peer, text } = self.sentence(step, Room::TWO_LINES);
         let text = if peer == 0 {
             text
         } else if text.starts_with("timer ") {
@@ -95,18 +111,19 @@ impl Story<'_> {
             format!("{} {text}", self.name(peer))
         };
         // The step's own event has the clauses that do not fit.
-        shorten_to(leading_clauses(&wording::without_line_ends(&text), CAUSE_MAX), CAUSE_MAX)
+        leading_clauses(&wording::without_line_ends(&text), CAUSE_MAX).into()
     }
 }
 
-/// Returns as many whole clauses of a text as fit in `limit` bytes, or the whole text if not even the first one does.
+/// Returns as many whole clauses of a text as fit in `limit` bytes, and at least the first.
 fn leading_clauses(text: &str, limit: usize) -> &str {
-    if text.len() <= limit {
-        return text;
+    let mut end = 0;
+    for clause in split(text, "; ") {
+        let next = if end == 0 { clause.len() } else { end + "; ".len() + clause.len() };
+        if end > 0 && next > limit {
+            break;
+        }
+        end = next;
     }
-    let clause_ends = text.match_indices("; ").chain(text.match_indices(" (from ")).map(|(end, _)| end);
-    match clause_ends.filter(|&end| end <= limit).max() {
-        Some(end) => &text[..end],
-        None => text,
-    }
+    &text[..end]
 }

@@ -21,32 +21,73 @@ struct Assignment<'a> {
 }
 
 impl<'a> Story<'a> {
-    /// Tells the most relevant of the `shown` steps.
-    pub(super) fn add_steps(&mut self, shown: &[Step], scores: &Scores) {
+    /// Tells the most relevant of the `shown` steps, and the suspect ones among all `candidates`.
+    pub(super) fn add_steps(&mut self, shown: &[Step], candidates: &[Step], scores: &Scores) {
         let mut steps: Vec<&Step> = shown.iter().filter(|step| step.is_activation() && step.time <= self.end).collect();
-        // The id of the step that reveals the violation.
-        let revealing = if self.explainer.is_at_end() { None } else { steps.last().map(|step| step.id) };
+        // The id of the step that reveals the violation. A cited operation tells its own end.
+        let is_revealed = !self.explainer.is_at_end() && self.run.facts.operations.is_empty();
+        let revealing = steps.last().map(|step| step.id).filter(|_| is_revealed);
+        let context = self.context_of_cause(revealing);
+        if !self.explainer.has_machines() {
+            steps.extend(candidates.iter().filter(|step| self.is_suspect(step)));
+            steps.extend(&context);
+            steps.extend(self.cause.step.iter().filter(|step| step.is_activation()));
+            steps.sort_by_key(|step| step.id);
+            steps.dedup_by_key(|step| step.id);
+        }
         steps.retain(|step| !is_first_start(step) || Some(step.id) == revealing);
         let senders_of_lost = steps.iter().filter(|step| self.sends_lost_message(step));
         let senders_of_lost: Vec<usize> = senders_of_lost.take(SENDERS_OF_LOST_MAX).map(|step| step.id).collect();
 
-        let mut ranked: Vec<(u8, &Step)> =
-            steps.into_iter().map(|step| (self.rank_of(step, revealing, &senders_of_lost), step)).collect();
-        ranked.sort_by_key(|(rank, step)| (*rank, Reverse(scores.of(step)), Reverse(step.id)));
+        let mut ranked = Vec::new();
+        for step in steps {
+            let is_context = context.iter().any(|other| other.id == step.id);
+            ranked.push((self.rank_of(step, revealing, is_context, &senders_of_lost), step));
+        }
+        ranked.sort_by_cached_key(|(rank, step)| {
+            (*rank, Reverse(self.harms.score(step) + scores.of(step) / 2), Reverse(step.id))
+        });
         ranked.truncate(STEPS_MAX);
         for (place, (rank, step)) in ranked.into_iter().enumerate() {
             // The lesser steps rank behind the faults and the operations, in the order of their scores.
-            let rank = if rank <= rank::IMPORTANT { rank } else { rank + place as u8 };
+            let rank = if rank <= rank::IMPORTANT { rank } else { rank + place as u8 / 2 };
             self.add_step(step, rank);
         }
     }
 
-    fn rank_of(&self, step: &Step, revealing: Option<usize>, senders_of_lost: &[usize]) -> u8 {
-        if Some(step.id) == revealing || self.is_cause(step) || self.sets_rival_value(step, revealing) {
+    fn is_suspect(&self, step: &Step) -> bool {
+        self.harms.is_suspect(step) || self.harms.is_forgetful_restart(step)
+    }
+
+    /// Returns the steps that explain the cause: the one that wrote what the harmful step overwrites, the one that goes
+    /// on from the measured step, and the one that sent the message which reveals the violation.
+    fn context_of_cause(&self, revealing: Option<usize>) -> Vec<&'a Step> {
+        let journal = &self.run.journal;
+        let mut context = Vec::new();
+        if let Some(harmful) = self.harmful.filter(|step| Some(step.id) != revealing) {
+            context.extend(self.harms.adjacent_writers(&harmful)[0]);
+        } else if let Some(last) = revealing.and_then(|id| journal.step(id))
+            && let Input::Message { .. } = last.input
+        {
+            context.extend(last.origin.and_then(|id| journal.step(id)));
+        }
+        if let Some(measured) = &self.cause.step {
+            context.extend(self.harms.adjacent_writers(measured)[1].filter(|step| step.time <= self.end));
+        }
+        context
+    }
+
+    fn rank_of(&self, step: &Step, revealing: Option<usize>, is_context: bool, senders_of_lost: &[usize]) -> u8 {
+        let is_harmful = self.harmful.is_some_and(|harmful| harmful.id == step.id);
+        if Some(step.id) == revealing || is_harmful || self.is_cause(step) || self.sets_rival_value(step, revealing) {
             return rank::ESSENTIAL;
         }
         let follows_from_cause = self.cause.step.is_some_and(|cause| step.origin == Some(cause.id));
-        if self.removes_from_view(step) || senders_of_lost.contains(&step.id) || follows_from_cause {
+        if self.explainer.has_machines() {
+            if senders_of_lost.contains(&step.id) || follows_from_cause {
+                return rank::IMPORTANT;
+            }
+        } else if is_context || self.removes_from_view(step) || self.is_suspect(step) {
             return rank::IMPORTANT;
         }
         if self.changes_its_peer(step) { rank::DETAIL } else { rank::BACKGROUND }
