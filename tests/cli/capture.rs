@@ -45,7 +45,7 @@ fn tshark_decodes_the_capture_of_a_run_that_repeats() {
     assert_eq!(decoded, ["web /price", "db 100043", "web SELECT 1", "web 6869", "db,web 4"]);
 
     fs::write(folder.join("captured.py"), PROGRAM.replace("price", "prize")).unwrap();
-    export(folder).expect(2).expect_stderr(&["differs when it is repeated"]);
+    export(folder).expect(2).expect_stderr(&["differs from its recording"]);
 }
 
 #[test]

@@ -153,11 +153,9 @@ fn inconclusive_results_are_reported_by_sharded_searches_and_by_the_lab() {
     let merged = run(folder.path(), ["merge", "e-1-of-2.shard", "e-2-of-2.shard", "--verbose"]).expect(3);
     merged.expect_stdout(&["12 on_start", "inconclusive: no operation completed"]);
     let lab = Lab::start(folder.path(), &[]);
-    let job = lab.post("/api/explore", &json!({"experiment": "e", "seeds": [1, 2]})).json()["job"].take();
-    let path = format!("/api/explore/{}", job.to_string().trim_matches('"'));
-    let error = || lab.get(&path).json()["error"].as_str().map(String::from);
-    let error = crate::support::eventually(std::time::Duration::from_secs(60), error);
-    assert!(error.unwrap().starts_with("Inconclusive: no operation completed"));
+    let job = lab.job("explore", &json!({"experiment": "e", "seeds": [1, 2]}));
+    assert_eq!(job["verdict"], "inconclusive");
+    assert!(job["lines"].to_string().contains("inconclusive: no operation completed"), "{job:#}");
 }
 
 #[test]

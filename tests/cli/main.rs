@@ -30,6 +30,8 @@ mod histories;
 mod hosts;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod kernel;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod lab;
 mod launched;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod logs;

@@ -306,6 +306,15 @@ fn the_lab_rewinds_branches_and_saves_a_python_run() {
     let branch = branch.json()["run"].as_str().unwrap_or_else(|| panic!("{}", branch.body)).to_string();
     finished(&branch);
     assert_eq!(count(&branch, 0.075), "15");
+
+    let program = folder.path().join("experiments/p.py");
+    fs::write(&program, fs::read_to_string(&program).unwrap() + "\nEDITED = True\n").unwrap();
+    let refusal = lab.get(&format!("/api/runs/{first}/state?peer=2&t=0.1")).expect(409).body;
+    assert!(refusal.contains("p.py has changed"), "{refusal}");
+    fs::write(&program, fs::read_to_string(&program).unwrap().replace("self.count < 20", "self.count < 9")).unwrap();
+    let recording = finished(&first)["folder"].take();
+    let replay = run(folder.path(), ["replay", recording.as_str().unwrap()]).out;
+    assert!(replay.contains("The first difference:\nrecorded    0.0") && !replay.contains("joined"), "{replay}");
 }
 
 #[test]

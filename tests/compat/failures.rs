@@ -151,3 +151,16 @@ fn a_failure_still_names_its_experiment_and_its_assertion() {
     project.write("a.sh", &project.read("a.sh").replace("small", "other"));
     project.run("verify failures").expect(3).expect_stdout(&["\"small\" is gone"]);
 }
+
+#[test]
+fn the_lab_opens_its_jobs_and_a_failure_with_fixed_parameters() {
+    let project = crate::support::project::Project::empty();
+    fixture::unpack_into("lab.tar.gz", project.path());
+    project.run("run raft-seed-5 --no-record").expect(1).expect_stdout(&["leader_lacks_committed"]);
+    project.run("run raft-seed-5 --no-record --set loss=0.5").expect(2).expect_stderr(&["loss"]);
+
+    let lab = crate::support::lab::Lab::start(project.path(), &[]);
+    assert_eq!(lab.get("/api/explore/j1-20270108180139").json()["found"]["experiment"], "raft-seed-5");
+    assert!(lab.get("/api/sweeps/j2-20270108180139/csv").body.contains("\n0.99,1,time-limit,"));
+    assert!(lab.get("/api/services").body.contains("127.0.0.1:17311"));
+}

@@ -1,4 +1,4 @@
-//! Background jobs: seed exploration and parameter sweeps.
+//! Background jobs: searches and sweeps. `cli::lab` compares them with the terminal's.
 
 use rumormill_core::property::Property;
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
@@ -17,63 +17,64 @@ async fn start(lab: &Lab, kind: &str, order: Value) -> String {
     format!("/api/{kind}/{}", answer.json()["job"].as_str().unwrap())
 }
 
-/// Returns the seeds that fail when each is run individually.
-async fn failing_seeds(lab: &Lab, experiment: &str, values: &Value, seeds: [u64; 2]) -> Vec<u64> {
-    let mut failing = Vec::new();
-    for seed in seeds[0]..=seeds[1] {
-        let order = json!({ "experiment": experiment, "values": values, "seed": seed, "record": false });
-        let run = lab.start(order).await;
-        if lab.end(&run).await["outcome"] != "completed" {
-            failing.push(seed);
-        }
-    }
-    failing
-}
-
 #[tokio::test(flavor = "multi_thread")]
-async fn exploration_saves_shrunk_counterexample() {
-    let lab = Lab::new().await;
-    let values = json!({ "anti_entropy": false, "loss": 0.1, "crashes": 0 });
-    let order = json!({ "experiment": "flood-faults", "values": values, "seeds": [1, 12] });
-    let reply = wait_for_job(&lab, &start(&lab, "explore", order).await).await;
-    assert_eq!(
-        (&reply["state"], &reply["done"], &reply["error"]),
-        (&json!("ended"), &json!(12), &Value::Null),
-        "{reply}"
-    );
-    let letters = reply["outcomes"].as_str().unwrap();
-    assert_eq!(letters.len(), 12, "every seed has a letter: {letters}");
-    assert!(letters.chars().all(|letter| "cvtf".contains(letter)), "{letters}");
-    let truth = failing_seeds(&lab, "flood-faults", &values, [1, 12]).await;
-    assert_eq!(reply["failing"], json!(truth));
-    assert!(!truth.is_empty(), "the bug shows");
-
-    let (shrink, found) = (&reply["shrink"], &reply["found"]);
-    assert_eq!((&shrink["state"], &shrink["peers"][0]), (&json!("ended"), &json!(20)), "{shrink}");
-    assert!(shrink["peers"][1].as_u64().unwrap() <= 4 && shrink["faults"][1].as_u64().unwrap() <= 2, "{shrink}");
-    assert!(shrink["messages"][1].as_u64() < shrink["messages"][0].as_u64(), "{shrink}");
-    assert_eq!(found["seed"], json!(truth[0]), "the lowest");
-    assert_eq!((&found["property"], &found["outcome"]), (&json!("eventual_delivery"), &json!("violated")), "{found}");
-    // The counterexample is in the gallery, and its recorded run fails in the same way.
-    let experiments = lab.get("/api/experiments").await;
-    let kept = experiments["experiments"].as_array().unwrap().iter().find(|one| one["name"] == found["experiment"]);
-    assert!(kept.is_some_and(|kept| kept["broken"].is_null()), "{found}");
-    let run = lab.get(&format!("/api/runs/{}", found["run"].as_str().unwrap())).await;
-    assert_eq!((&run["outcome"], &run["experiment"]), (&found["outcome"], &found["experiment"]), "{run}");
-    assert_ne!(run["outcome"], "completed");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn an_exploration_without_failures_saves_no_experiment() {
+async fn a_search_without_failures_saves_no_experiment() {
     let lab = Lab::new().await;
     let address = start(&lab, "explore", json!({ "experiment": "flood", "seeds": [5, 14] })).await;
     let reply = wait_for_job(&lab, &address).await;
-    assert_eq!((&reply["outcomes"], &reply["found"]), (&json!("cccccccccc"), &Value::Null));
-    assert_eq!((&reply["shrink"], &reply["failing"]), (&Value::Null, &json!([])));
+    assert_eq!((&reply["verdict"], &reply["found"], &reply["done"]), (&json!("passed"), &Value::Null, &json!(10)));
     assert!(!lab.folder.path().join("experiments").exists());
     let jobs = lab.get("/api/jobs").await;
-    let line = &jobs["jobs"][0];
-    assert_eq!((&line["kind"], &line["done"], &line["total"]), (&json!("explore"), &json!(10), &json!(10)), "{jobs}");
+    assert_eq!((&jobs["jobs"][0]["kind"], &jobs["jobs"][0]["verdict"]), (&json!("explore"), &json!("passed")));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_time_budget_ends_a_search_without_a_last_seed() {
+    let lab = Lab::new().await;
+    let address = start(&lab, "explore", json!({ "experiment": "flood", "time_budget_s": 0.2 })).await;
+    let reply = wait_for_job(&lab, &address).await;
+    assert_eq!((&reply["state"], &reply["error"]), (&json!("ended"), &Value::Null), "{reply}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_search_that_is_stopped_while_it_shrinks_keeps_its_failure() {
+    let lab = Lab::new().await;
+    let values = json!({ "peers": 150, "anti_entropy": false, "loss": 0.3 });
+    let address = start(&lab, "explore", json!({ "experiment": "flood-faults", "values": values })).await;
+    lab.until(&address, |job| job["progress"]["text"].as_str().unwrap().contains("shrink")).await;
+    lab.ask("POST", &format!("{address}/stop"), None).await.expect(200);
+    let job = wait_for_job(&lab, &address).await;
+    let found = &job["found"];
+    assert_eq!(
+        (&job["state"], &job["verdict"], &found["cut_short"]),
+        (&json!("stopped"), &json!("failed"), &json!(true))
+    );
+    assert!(job["lines"][0].as_str().unwrap().starts_with("FAILED: "), "{job}");
+    let run = lab.end(found["run"].as_str().unwrap()).await;
+    assert_eq!(run["violations"][0]["text"], found["violation"]["text"], "{run}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sweep_shows_unfinished_runs_and_outlasts_its_lab() {
+    let lab = Lab::new().await;
+    let order = json!({ "experiment": "flood", "parameter": "loss", "points": [0, 0.99], "time_limit_s": 30 });
+    let address = start(&lab, "sweeps", order).await;
+    let job = wait_for_job(&lab, &address).await;
+    let lossy = &job["points"][1];
+    assert_eq!((&job["verdict"], &lossy["failing"]), (&json!("failed"), &json!([1])), "{job}");
+    assert_eq!(lossy["outcomes"].as_object().unwrap().keys().collect::<Vec<_>>(), ["time-limit"]);
+    let csv = lab.ask("GET", job["csv"].as_str().unwrap(), None).await.body;
+    assert!(csv.contains("\n0.99,1,time-limit,"), "{csv}");
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let watched = listener.local_addr().unwrap().to_string();
+    let service = json!({ "kind": "store", "address": watched });
+    lab.ask("POST", "/api/services", Some(service)).await.expect(201);
+
+    assert!(lab.serving.stop().await);
+    let lab = Lab::with(options(&lab.folder), lab.folder).await;
+    assert_eq!(lab.get(&address).await["points"][1]["outcomes"], lossy["outcomes"]);
+    assert_eq!(lab.ask("GET", job["csv"].as_str().unwrap(), None).await.body, csv);
+    assert!(lab.get("/api/services").await.to_string().contains(&watched));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -91,7 +92,7 @@ async fn stopping_jobs_frees_concurrency_slots() {
         assert_eq!(lab.ask("POST", &format!("{job}/stop"), None).await.status, 200);
         let reply = wait_for_job(&lab, job).await;
         assert_eq!(reply["state"], "stopped", "{reply}");
-        assert!(reply["done"].as_u64().unwrap() < 10_000);
+        assert!(reply["verdict"].is_null(), "a stopped search is no pass: {reply}");
     }
     let many = start(&lab, "explore", json!({ "experiment": "flood", "seeds": [1, 10_000] })).await;
     assert_eq!(lab.get(&many).await["state"], "running");
@@ -144,7 +145,7 @@ async fn invalid_jobs_are_rejected_before_they_start() {
     };
     let seeds = [1, 5];
     wrong("explore", json!({ "experiment": "flood", "seeds": [5, 1] }), "seeds", "is empty").await;
-    wrong("explore", json!({ "experiment": "flood", "seeds": [0, u64::MAX] }), "seeds", "more than 10000").await;
+    wrong("verify", json!({ "experiment": "flood" }), "experiment", "not a saved failure").await;
     wrong("explore", json!({ "experiment": "flod", "seeds": seeds }), "experiment", "flod").await;
     wrong("explore", json!({ "experiment": "flood", "seeds": seeds, "time_limit_s": -1.0 }), "time-limit", "-1").await;
     let sweep = |parameter: &str, points: Value| json!({ "experiment": "flood", "parameter": parameter, "points": points, "seeds": seeds });
@@ -262,14 +263,13 @@ async fn the_shrunk_run_opens_at_the_violating_event() {
     let lab = potato_lab().await;
     let address = start(&lab, "explore", json!({ "experiment": "potato", "seeds": [1, 20] })).await;
     let reply = wait_for_job(&lab, &address).await;
-    let letters = reply["outcomes"].as_str().unwrap();
-    assert!(letters.contains('v') && letters.contains('c') && letters.len() == 20, "{reply}");
     let found = &reply["found"];
-    assert_eq!((&found["property"], &found["seed"]), (&json!("hot"), &reply["failing"][0]), "{found}");
-    assert_eq!(found["seed"], json!(letters.find('v').unwrap() + 1));
-    assert_eq!(reply["shrink"]["peers"], json!([12, 2]), "two peers suffice for the violation");
+    assert_eq!((&found["violation"]["property"], &found["seed"]), (&json!("hot"), &reply["failing"][0]), "{found}");
+    assert_eq!((&found["was"]["peers"], &found["peers"]), (&json!(12), &json!(2)), "two peers suffice");
     // The recording reports the same violation.
     let run = found["run"].as_str().unwrap();
+    let mut found = found["violation"].clone();
+    found["event"] = found["event"].to_string().into();
     let recorded = lab.get(&format!("/api/runs/{run}")).await;
     let violation = &recorded["violations"][0];
     assert_eq!((&violation["property"], &violation["event"]), (&json!("hot"), &found["event"]), "{recorded}");
@@ -279,5 +279,5 @@ async fn the_shrunk_run_opens_at_the_violating_event() {
     assert_eq!(delivered[11]["id"], found["event"], "{delivered:?}");
     let violated = read(&lab, run, "violated", 1).await;
     assert_eq!((violated.len(), &violated[0]["cause"]), (1, &found["event"]), "{violated:?}");
-    assert!(found["text"].as_str().unwrap().starts_with("hot: peer "), "{found}");
+    assert!(found["text"].as_str().unwrap().ends_with(" burns"), "{found}");
 }

@@ -158,3 +158,36 @@ async fn saving_a_run_of_real_processes_preserves_its_fault_plan() {
     assert_eq!(setup.plan, file.plan, "{}", saved.json()["source"].as_str().unwrap());
     assert_eq!((setup.parameters, setup.topology), (file.parameters, file.topology));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_scripted_fault_undoes_a_manual_one() {
+    let lab = Lab::new().await;
+    let run = lab.start(json!({ "experiment": "raft", "values": {}, "speed": "0.01" })).await;
+    let heals = async || lab.get(&format!("/api/runs/{run}")).await["plan"].to_string().matches("\"heal\"").count();
+    lab.until(&format!("/api/runs/{run}"), |run| run["plan"]["faults"].is_array()).await;
+    assert_eq!(heals().await, 1);
+    let restoring =
+        json!({ "fault": "heal", "more": [{ "cut": { "from": numbers(&[2]), "to": "all", "both": false } }] });
+    lab.ask("POST", &format!("/api/runs/{run}/faults"), Some(restoring)).await.expect(200);
+    assert_eq!(heals().await, 2, "what follows a heal at once only restores, and leaves the script as it is");
+    inject(&lab, &run, json!({ "partition": { "groups": [numbers(&[1])] } })).await;
+    assert_eq!(heals().await, 1);
+
+    lab.ask("POST", &format!("/api/runs/{run}/speed"), Some(json!({ "speed": "max" }))).await.expect(200);
+    lab.end(&run).await;
+    let delivered = lab.get(&format!("/api/runs/{run}/log?kind=delivered&peer=1&limit=1")).await;
+    assert!(delivered["events"][0]["t"].as_f64().unwrap_or(0.0) < 1.0, "peer 1 stays isolated: {delivered}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stopped_run_is_saved_with_its_digest() {
+    let lab = Lab::new().await;
+    let run = lab.start(json!({ "experiment": "raft", "values": {}, "speed": "1" })).await;
+    lab.until(&format!("/api/runs/{run}"), |run| run["messages"]["sent"].as_u64() > Some(20)).await;
+    lab.ask("POST", &format!("/api/runs/{run}/stop"), None).await.expect(200);
+    let stopped = lab.end(&run).await;
+    assert_eq!(stopped["outcome"], "stopped");
+    lab.ask("POST", &format!("/api/runs/{run}/save"), Some(json!({ "name": "stopped" }))).await.expect(201);
+    let (_, again) = lab.complete(json!({ "experiment": "stopped", "values": {} })).await;
+    assert!(again["digest"].is_string() && again["digest"] == stopped["digest"], "{again} {stopped}");
+}

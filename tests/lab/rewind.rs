@@ -52,7 +52,7 @@ async fn branch_diverges_from_parent_only_when_modified() {
     let crash = json!({ "crash": { "peers": { "numbers": [5] } } });
     let other = branch(json!({ "at_s": 2.25, "speed": "max", "faults": [crash], "values": { "loss": 0.1 } })).await;
     assert_ne!(other["digest"], parent["digest"]);
-    assert_eq!(other["by_hand"], json!(2));
+    assert_eq!(other["by_hand"], json!(3));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,7 +1,7 @@
 //! A per-test lab on its own port, killed on drop.
 
 use std::path::Path;
-use std::process::ExitStatus;
+use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
 use serde_json::Value;
@@ -20,7 +20,11 @@ pub struct Lab {
 
 impl Lab {
     pub fn start(folder: &Path, arguments: &[&str]) -> Self {
-        let mut command = rumormill(folder);
+        Self::spawn(rumormill(folder), arguments)
+    }
+
+    /// Starts the lab with the folder and environment of `command`.
+    pub fn spawn(mut command: Command, arguments: &[&str]) -> Self {
         command.args(["lab", "--no-open", "--listen", "127.0.0.1:0"]).args(arguments);
         let mut child = Running::spawn(&mut command).logged();
         let (address, token) = child.lines().find_map(|line| address_and_token(&line)).expect("the lab prints its URL");
@@ -53,6 +57,14 @@ impl Lab {
             wanted(&last).then(|| last.clone())
         });
         found.unwrap_or_else(|| panic!("the run never reached the expected state: {last:#}"))
+    }
+
+    /// Runs a job of the route `/api/{kind}`, and returns its final status.
+    pub fn job(&self, kind: &str, order: &Value) -> Value {
+        let started = self.post(&format!("/api/{kind}"), order).expect(201).json();
+        let path = format!("/api/{kind}/{}", started["job"].as_str().unwrap());
+        let is_over = |job: &Value| job["state"] != "running";
+        eventually(Duration::from_mins(5), || Some(self.get(&path).json()).filter(is_over)).expect("the job ends")
     }
 
     /// Sends SIGINT, and waits for the lab to exit.

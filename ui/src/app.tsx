@@ -10,6 +10,7 @@ import { SaveDialog } from "./frame/save";
 import { Toast } from "./frame/toast";
 import { Inspector } from "./inspector/panel";
 import { JobDialogs } from "./setup/jobs";
+import { busy } from "./state/faults";
 import { closeRun, openModel, openRun, watchRun } from "./state/open-run";
 import { leftFolded, leftTab, narrow, rightFolded } from "./state/preferences";
 import { route } from "./state/route";
@@ -36,6 +37,10 @@ export function App() {
     const at = route.value;
     const service = "address" in at ? `${kindTitle(at.at)} ${at.address} – ` : "";
     document.title = `${what || service}Rumormill`;
+  });
+  useSignalEffect(() => {
+    // On a narrow screen, the inspector would hide what a fault does.
+    if (busy.value && narrow.peek()) rightFolded.value = true;
   });
   const run = openModel.value ? "with-run" : "";
   const left = isGalleryAlone() ? "no-left" : leftFolded.value ? "left-folded" : "";

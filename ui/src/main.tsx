@@ -2,6 +2,7 @@
 
 import { render } from "preact";
 import { App } from "./app";
+import { ignoreSecondClicks } from "./frame/double-click";
 import { installShortcuts } from "./frame/keys";
 import { followCursor } from "./state/cursor";
 import { followOpenedRun } from "./state/default-view";
@@ -39,6 +40,7 @@ pollServices();
 followCursor();
 followTimeline();
 installShortcuts();
+ignoreSecondClicks();
 followTour();
 
 const page = document.getElementById("page");

@@ -1,76 +1,39 @@
-// Checks seed exploration, shrinking and sweeps against the same runs on the command line.
+// Checks the views of jobs: searches, sweeps, and the way from a failure to its fix.
 
 import { execFile } from "node:child_process";
+import { readFile } from "node:fs/promises";
 import { openRun, post } from "./runs.mjs";
-import { bin, full } from "./sandbox.mjs";
+import { bin, sandbox } from "./sandbox.mjs";
 import { finish, flush, holds, id } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
 /** Runs the command line and parses its JSON output, whatever its exit code. */
 const command = (args) =>
   new Promise((done) => {
-    execFile(bin, args, { maxBuffer: 1 << 26 }, (_, text) => done(JSON.parse(text)));
+    const options = { maxBuffer: 1 << 26, cwd: sandbox };
+    execFile(bin, [...args, "--json"], options, (_, text) => done(JSON.parse(text)));
   });
 
-async function wall(lab) {
-  const values = { peers: 12, degree: 4, anti_entropy: false, loss: 0.3 };
-  const order = { experiment: "flood", values, seeds: [1, 40] };
-  const { job, error } = await post(lab.page, "explore", order);
-  if (!job) throw new Error(error?.message ?? "the exploration did not start");
-  await lab.page.goto(`${lab.origin}/#/explore/${job}`);
-  await holds("all seeds run", async () => (await lab.attribute("explore", "state")) === "ended");
-  const outcomes = await lab.attribute("wall", "outcomes");
-  await holds("each seed has an outcome", async () => /^[ctvf]{40}$/.test(outcomes));
-  const first = outcomes.search(/[tvf]/) + 1;
-  await holds("the first failing seed is highlighted", async () => {
-    return first > 0 && (await lab.number("first-failing", "seed")) === first;
-  });
-  const set = Object.entries(values).flatMap(([name, value]) => ["--set", `${name}=${value}`]);
-  const letters = { completed: "c", "time-limit": "t", violated: "v", failed: "f" };
-  for (const seed of new Set([first, ...(full ? [2, 11, 23, 40] : [40])])) {
-    const args = ["run", "flood", ...set, `--seed=${seed}`, "--check=all", "--no-record", "--json"];
-    const { outcome } = await command(args);
-    await holds(`seed ${seed} has the same outcome in the CLI: ${outcome}`, async () => {
-      return outcomes[seed - 1] === letters[outcome];
-    });
-  }
-  await lab.picture("explore");
-}
+const hasEnded = (lab) => async () => (await lab.attribute("job", "state")) === "ended";
 
-async function shrunk(lab) {
-  await holds("the failure is shrunk to fewer peers", async () => {
-    const peers = lab.page.locator(`${id("shrink")} [data-pair="peers"]`);
-    const [, before, now] = /(\d+)\D+(\d+)/.exec(await peers.textContent()) ?? [];
-    console.log(`        peers ${before} to ${now}`);
-    return Number(now) < Number(before);
-  });
-  await lab.click("open-found");
-  await holds("the shrunk run opens", () => lab.is("run-outcome", /./));
-  await lab.picture("explore-found");
-}
-
-/** One click leads from an exploration to the explanation of its shrunk failure. */
+/** One click leads from a search to the explanation of its shrunk failure. */
 async function explained(lab) {
   const { page } = lab;
   await lab.load("#/experiment/raft");
   await page.selectOption(id("param-bug"), "always-truncates");
   await page.click(`${id("explore-open")}:not([disabled])`);
-  await lab.fill("explore-seeds", "1..40");
   await holds("the dialog shows the values that differ from the form's", () =>
-    lab.is("search-values", /peers 3 instead of 5/),
+    lab.is("search-values", /peers 3.* instead of 5/),
   );
   await lab.picture("explore-dialog");
   await lab.click("explore-start");
-  await holds("the form shows the values that the search uses", async () => {
-    return (await page.inputValue(id("param-peers"))) === "3";
+  await holds("the search ends", hasEnded(lab));
+  const { failure } = await command(["explore", "raft", "--bug", "always-truncates"]);
+  await holds("it shows the terminal's screen", async () => {
+    return (await lab.text("job-lines")) === failure.screen.join("\n");
   });
-  await holds("an exploration shows its parameters, including the nemesis", () =>
-    lab.is("explore-parameters", /bug = always-truncates.*nemesis = 3s/),
-  );
-  await holds("the exploration lists the checked properties", () =>
-    lab.is("coverage", /checked\w+.*faults applied\d/),
-  );
   await lab.picture("explore-bug");
+  await lab.darkPicture("explore-bug");
   await lab.click("open-found");
   await page.waitForSelector(id("failure"));
   const [{ property, text }] = (await openRun(page)).violations;
@@ -78,6 +41,20 @@ async function explained(lab) {
     const shown = await lab.text("failure");
     return shown.includes(property) && shown.includes(text);
   });
+  await holds(
+    "the cause is the message that truncates the log, by its name in the diagram",
+    async () => {
+      const [, message] = /Cause: at [\d.]+ s, peer \d gets (\w+) .*\[0 1.*→ \[0\]/.exec(
+        await lab.text("failure"),
+      );
+      return (
+        await page
+          .locator(`${id("failure")} svg`)
+          .first()
+          .textContent()
+      ).includes(message);
+    },
+  );
   await holds("the event that causes the failure is selected", async () => {
     return (await lab.attribute("event", "event")) === (await lab.attribute("failure", "event"));
   });
@@ -92,25 +69,56 @@ async function explained(lab) {
   await lab.darkPicture("failure");
 }
 
-async function formValues(lab) {
-  const { page } = lab;
-  await page.route("**/api/explore/*", async (route) => {
-    const job = await (await route.fetch()).json();
-    await route.fulfill({ json: { ...job, shrink: { tries: 1, faults: [2, 3], peers: [5, 3] } } });
+async function verified(lab) {
+  await holds("a saved failure offers no parameter that its plan has replaced", async () => {
+    return (await lab.seen("param-bug")) && !(await lab.seen("param-crashes"));
   });
+  await lab.click("verify");
+  await holds("without a fix, it is not verified", async () => {
+    return (await lab.attribute("job", "verdict")) === "failed";
+  });
+  await lab.page.selectOption(id("param-bug"), "none");
+  await lab.click("verify");
+  await holds(
+    "with the fix, it is",
+    async () => (await lab.attribute("job", "verdict")) === "passed",
+  );
+  await lab.picture("verified");
+}
+
+async function options(lab) {
+  const { page } = lab;
   await lab.load("#/experiment/raft");
   await page.click(`${id("explore-open")}:not([disabled])`);
-  await lab.fill("explore-seeds", "1..1");
-  await lab.fill("explore-limit", "90");
+  await lab.fill("explore-budget", "soon");
+  await lab.click("explore-start");
+  await holds("an invalid time budget is reported", () => lab.is("job-error", /such as 30s/));
+  await lab.fill("explore-budget", "10m");
   await lab.click("search-value-peers");
   await lab.click("explore-start");
   await holds("a search can keep a default of the form", () =>
-    lab.is("explore-parameters", /nemesis = 3s · peers = 5.*time limit = 90 s/),
+    lab.is("job-options", /^peers = 5 · time budget = 600 s$/),
   );
-  await holds("only a size that shrank has an arrow", () =>
-    lab.is("shrink", /^faults 3peers 5 → 3/),
-  );
-  await page.unrouteAll({ behavior: "wait" });
+  await holds("its progress is shown", () => lab.is("job-progress", /\d seeds? tried/));
+  await lab.picture("explore-running");
+  await lab.click("job-stop");
+  await holds("a stopped search says so, and claims no pass", async () => {
+    return (await lab.seen("job-stopped")) && (await lab.attribute("job", "verdict")) === null;
+  });
+  await lab.picture("explore-stopped");
+}
+
+async function stoppedWhileShrinking(lab) {
+  const values = { peers: 150, anti_entropy: false, loss: 0.3 };
+  const { job } = await post(lab.page, "explore", { experiment: "flood-faults", values });
+  await lab.load(`#/explore/${job}`);
+  await holds("a large failure is being shrunk", () => lab.is("job-progress", /shrink/));
+  await lab.click("job-stop");
+  await holds("stopping keeps the failure, marked as not shrunk", async () => {
+    return (await lab.is("found", /not fully shrunk/)) && lab.is("job-lines", /^FAILED/);
+  });
+  await lab.click("open-found");
+  await holds("its run shows the violation", () => lab.is("failure", /eventual_delivery/));
 }
 
 async function findsBug(lab) {
@@ -125,7 +133,11 @@ async function findsBug(lab) {
   await page.goBack();
   await page.waitForSelector(id("found"));
   await flush(page, 100);
-  await holds("going back stays on the exploration", () => lab.seen("open-found"), 0);
+  await holds("going back stays on the search", () => lab.seen("open-found"), 0);
+  await lab.choose("raft");
+  await holds("the bug does not get into Raft's form", async () => {
+    return (await page.inputValue(id("param-bug"))) === "none";
+  });
 }
 
 async function withoutRaft(lab) {
@@ -138,44 +150,66 @@ async function withoutRaft(lab) {
   await holds("a lab without Raft does not offer it", async () => !(await lab.seen("find-a-bug")));
 }
 
+async function downloaded(lab, name) {
+  const download = lab.page.waitForEvent("download");
+  await lab.click(name);
+  return readFile(await (await download).path(), "utf8");
+}
+
 async function sweep(lab) {
-  const points = full ? [5, 20, 80] : [5, 20];
-  const order = {
-    experiment: "flood",
-    values: {},
-    parameter: "peers",
-    points,
-    seeds: [1, 4],
-    as: "sim",
-  };
-  const { job, error } = await post(lab.page, "sweeps", order);
-  if (!job) throw new Error(error?.message ?? "the sweep did not start");
-  await lab.page.goto(`${lab.origin}/#/sweep/${job}`);
-  await holds("the sweep ends", async () => (await lab.attribute("sweep", "state")) === "ended");
-  await lab.page.selectOption(id("sweep-measure"), "messages_sent");
-  for (const peers of points) {
-    const sent = [];
-    for (const seed of [1, 2, 3, 4]) {
-      const args = ["run", "flood", "--peers", String(peers), "--seed", String(seed)];
-      const run = await command([...args, "--no-record", "--json"]);
-      sent.push(run.messages.sent);
-    }
-    const mean = sent.reduce((a, b) => a + b, 0) / sent.length;
-    await holds(
-      `the mean for ${peers} peers matches the same runs on the command line`,
-      async () => {
-        const row = lab.page.locator(`${id("sweep-table")} [data-point="${peers}"] td`).first();
-        return Math.abs(Number(await row.getAttribute("data-value")) - mean) < 1e-6;
-      },
+  const { page } = lab;
+  await lab.load("#/experiment/flood");
+  await page.click("details.more summary");
+  await lab.fill("time_limit_s", "20");
+  await page.click(`${id("sweep-open")}:not([disabled])`);
+  await page.selectOption(id("sweep-parameter"), "loss");
+  await lab.fill("sweep-points", "0, 0.1, 0.99");
+  await lab.fill("sweep-seeds", "1..3");
+  await lab.click("sweep-start");
+  await holds("the sweep ends", hasEnded(lab));
+  await page.selectOption(id("sweep-measure"), "messages_sent");
+  const args = [
+    "run",
+    "flood",
+    "--sweep",
+    "loss=0,0.1,0.99",
+    "--seeds",
+    "1..3",
+    "--time-limit",
+    "20s",
+  ];
+  for (const { value, measures } of (await command(args)).points)
+    await holds(`the mean for a loss of ${value} is the terminal's`, async () => {
+      const cell = page.locator(`${id("sweep-table")} [data-point="${value}"] td`).first();
+      return Number(await cell.getAttribute("data-value")) === measures.messages_sent.mean;
+    });
+  await holds("unfinished runs are in the table, the plot and both CSV files", async () => {
+    const shown = [await lab.text("sweep-table"), await lab.text("plot-sweep")];
+    shown.push(await downloaded(lab, "csv-sweep"));
+    const runs = await downloaded(lab, "sweep-csv");
+    return (
+      shown.every((text) => text.includes("3 at the time limit")) &&
+      runs.includes("0.99,3,time-limit")
     );
-  }
+  });
+  await holds("an exported plot has its title and legend", async () => {
+    const svg = await downloaded(lab, "svg-sweep");
+    return /<text[^>]*>messages sent by loss</.test(svg) && /<text[^>]*>mean over seeds</.test(svg);
+  });
   await lab.picture("sweep");
   await lab.darkPicture("sweep");
+  await page
+    .locator(`${id("sweep-table")} [data-point="0.99"] button`)
+    .first()
+    .click();
+  await holds("an unfinished run opens from its row", async () => {
+    return (await lab.attribute("run-outcome", "outcome")) === "time-limit";
+  });
 }
 
 async function tests(lab) {
-  for (const part of [findsBug, wall, shrunk, explained, formValues, sweep, withoutRaft])
-    await part(lab);
+  const searches = [findsBug, explained, verified, options, stoppedWhileShrinking];
+  for (const part of [...searches, sweep, withoutRaft]) await part(lab);
 }
 
 await finish(() => visit(tests));

@@ -107,6 +107,21 @@ async function names(lab) {
   });
 }
 
+async function namesElsewhere(lab) {
+  const { page } = lab;
+  const first = runInAddress(page);
+  await lab.load(`#/run/${first}/spacetime?find=${encodeURIComponent("crashed peer db")}`);
+  await holds("Space-time's search knows the hosts", async () => {
+    return (await lab.number("found-words", "count")) === 1;
+  });
+  const change = { at_s: 0.5, faults: [{ kill: { peers: { numbers: [1] } } }], speed: "max" };
+  const { run } = await post(page, `runs/${first}/branch`, change);
+  await lab.load(`#/compare?runs=${first},${run}`);
+  await holds("so does Compare", async () => {
+    return /\bdb\b/.test(await page.locator('[data-side="B"]').textContent());
+  });
+}
+
 async function all(lab) {
   writeFileSync(join(experiments, "db.py"), DB);
   addExperiment("journal", EXPERIMENT);
@@ -117,6 +132,7 @@ async function all(lab) {
   await state(lab);
   await longLog(lab);
   await names(lab);
+  await namesElsewhere(lab);
 }
 
 await finish(async () => {

@@ -129,7 +129,10 @@ async function unchecked(lab) {
   const { job } = await post(lab.page, "explore", { experiment: "mine", seeds: [1, 2] });
   await lab.load(`#/explore/${job}`);
   await holds("a search that checks nothing is inconclusive, and claims no pass", async () => {
-    return (await lab.is("explore", /Inconclusive/)) && !(await lab.is("explore", /No failures/));
+    return (
+      (await lab.attribute("job", "verdict")) === "inconclusive" &&
+      lab.is("job-lines", /inconclusive/)
+    );
   });
   await lab.picture("setup-inconclusive");
 }

@@ -229,7 +229,12 @@ async function serviceModes(lab, store) {
   await holds("the change is announced to screen readers", () =>
     lab.is("store-changes", /Replica 2 is offline\./),
   );
+  await holds("the row says that it still gossips", () => lab.is("replica-2", /but gossips/));
   await lab.picture("store-offline");
+  await lab.click("replica-2-isolated");
+  await holds("a replica can be cut off", async () => {
+    return (await service(2)) === "isolated" && lab.is("replica-2", /does not gossip/);
+  });
   await lab.page.locator(id("replica-2-overloaded")).focus();
   await lab.page.keyboard.press("Enter");
   await holds(

@@ -41,8 +41,8 @@ async function all(lab) {
   await holds("a harmless fault leaves api unaffected", async () => {
     return (await cellOfApi("freeze db for 2s").textContent()) === "unaffected";
   });
-  await holds("the failure is named by its row", () => lab.is("found", /stop db for 2s/));
-  await holds("no seed is said to pass", async () => !(await lab.is("explore", /No failures/)));
+  await holds("the failure is named by its row", () => lab.is("job-lines", /stop db for 2s/));
+  await holds("no seed is said to pass", async () => !(await lab.is("job", /No failure/)));
   await lab.picture("table");
   await lab.darkPicture("table");
   await lab.click("only-failing");

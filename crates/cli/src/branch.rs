@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use rumormill_core::Instant;
 use rumormill_core::plan::{Fault, Peers};
 use rumormill_experiment::{Problem, read_faults};
+use rumormill_run::rewind::At;
 use rumormill_run::{Change, Resolved, RunRequest};
 
 use super::args::assignments;
@@ -48,7 +50,7 @@ impl Run for BranchArgs {
         let workbench = &context.workbench()?;
         let recorded = context.folders.open(&self.run)?;
         let change = change(&self, &recorded.file().source)?;
-        let at = workbench.branch_time(recorded.file(), span("at", &self.at)?)?;
+        let at = At::Time(Instant::ZERO + span("at", &self.at)?);
         let resolved = workbench.branch(recorded.file(), at, &change)?;
         let record = if self.no_record { None } else { Some(context.folders.runs.clone()) };
         let run_request = RunRequest { record, ..resolved.run_request };

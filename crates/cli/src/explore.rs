@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use rumormill_experiment::{Experiment, Problems};
 use rumormill_run::cluster::Work;
-use rumormill_run::{Found, RunRequest, SearchRequest, Step, Workbench};
+use rumormill_run::{Found, RunRequest, SEEDS_MIN, SearchRequest, Step, Workbench};
 
 use super::args::{Choice, JsonArgs, Seeds, positive_duration, seeds, threads};
 use super::budget::Budget;
@@ -17,9 +17,6 @@ use super::mutate::{self, MutateArgs, Mutation};
 use super::run::{chosen, print_notes};
 use super::search_report::{Reporter, RowCommand, SearchBar, previous_findings, print_table};
 use super::{CommandResult, Context, Run};
-
-/// The fewest seeds of a search without `--seeds` and `--time-budget`.
-const SEEDS_MIN: u64 = 100;
 
 /// Search many seeds for a bug, then shrink, explain and save the failure
 #[derive(clap::Parser)]
@@ -201,33 +198,25 @@ impl SearchArgs {
             run_request.values.entry("table".into()).or_insert(false.into());
         }
         SearchRequest {
-            run_request,
-            seeds: self.seed_range(),
-            seeds_min: if self.has_limit() { None } else { Some(SEEDS_MIN) },
-            time_budget: self.time_budget,
             threads: threads(thread_count),
             is_guided: !self.no_guidance,
             keep_going: self.keep_going || !self.findings.accept.is_empty(),
             failures: self.failures.clone(),
             corpus: self.corpus.clone(),
+            ..SearchRequest::within(run_request, self.seed_range(), self.time_budget)
         }
     }
 
-    /// Whether the user has limited the search by its seeds or by its time.
-    fn has_limit(&self) -> bool {
-        self.seeds.is_some() || self.seed.is_some() || self.time_budget.is_some()
-    }
-
-    fn seed_range(&self) -> RangeInclusive<u64> {
+    fn seed_range(&self) -> Option<RangeInclusive<u64>> {
         if let Some((first, last)) = self.seeds {
-            first..=last
+            Some(first..=last)
         } else if let Some(seed) = self.seed {
-            seed..=seed
-        } else if self.is_sharded() && !self.has_limit() {
+            Some(seed..=seed)
+        } else if self.is_sharded() && self.time_budget.is_none() {
             // Shards divide their seeds in advance, when the work of a seed is not yet known.
-            1..=SEEDS_MIN
+            Some(1..=SEEDS_MIN)
         } else {
-            1..=u64::MAX
+            None
         }
     }
 

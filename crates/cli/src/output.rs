@@ -5,6 +5,7 @@ use std::io::{IsTerminal, Write};
 use comfy_table::{Attribute, Cell, CellAlignment, ContentArrangement, Table, presets};
 use console::style;
 use rumormill_core::Outcome;
+pub use rumormill_trace::formatting::{count, plural};
 use serde::Serialize;
 
 use crate::Failure;
@@ -126,19 +127,6 @@ pub fn quiet(text: &str) -> String {
 /// Emphasises text when it is printed to a terminal.
 pub fn strong(text: &str) -> String {
     style(text).bold().to_string()
-}
-
-/// Formats a number with thousands separators: `1,234,567`.
-pub fn count(number: u64) -> String {
-    let digits = number.to_string();
-    let groups: Vec<&str> =
-        digits.as_bytes().rchunks(3).rev().filter_map(|group| std::str::from_utf8(group).ok()).collect();
-    groups.join(",")
-}
-
-/// Formats a count with its noun, given in the singular: `1 peer`, `2 peers`.
-pub fn plural(number: u64, one: &str) -> String {
-    format!("{} {one}{}", count(number), if number == 1 { "" } else { "s" })
 }
 
 /// Formats a JSON value as plain text: a string has no quotes.

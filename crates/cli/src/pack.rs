@@ -1,24 +1,19 @@
 //! `rumormill pack`: writes one archive that replays a failure on another machine.
 
-use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use anyhow::anyhow;
 use rumormill_experiment::Problem;
-use rumormill_run::{PACKAGES, PackedFile, Packing, unpack};
+use rumormill_run::{Packing, unpack};
 use serde_json::{Value, json};
 
 use super::search_report::next;
-use super::{CommandResult, Context, Exit, Failure, JsonArgs, Run, output};
+use super::{CommandResult, Context, Exit, JsonArgs, Run, output};
 
 const EXTENSION: &str = "pack";
 
 /// The commands that take a pack in place of a saved failure.
 const READERS: [&str; 5] = ["run", "replay", "logs", "debug", "verify"];
-
-/// How many components of its path decide the line on which a file outside the project is listed.
-const GROUP_DEPTH: usize = 4;
 
 /// Write a saved failure with the programs, libraries and files that its hosts read
 #[derive(clap::Parser)]
@@ -78,96 +73,6 @@ pub(crate) fn unpack_arguments(command: &str, mut arguments: Vec<OsString>) -> R
     Ok(arguments)
 }
 
-/// The files that share a line of the listing.
-struct Group<'a> {
-    first: &'a Path,
-    count: u64,
-    bytes: u64,
-}
-
-/// Returns the path under which a file is listed: its own, or a folder's if it is a dependency or outside the project.
-fn listed_under(file: &PackedFile) -> PathBuf {
-    if !file.is_of_project {
-        return file.path.components().take(GROUP_DEPTH).collect();
-    }
-    let mut path = PathBuf::new();
-    for component in file.path.components() {
-        path.push(component);
-        if PACKAGES.iter().any(|name| component.as_os_str() == *name) {
-            break;
-        }
-    }
-    path
-}
-
-/// Returns a line with the size of each file of the project, and of each folder of other files.
-fn listing<'a>(files: impl Iterator<Item = &'a PackedFile>) -> Vec<String> {
-    let mut groups = BTreeMap::new();
-    for file in files {
-        let group = groups.entry(listed_under(file)).or_insert(Group { first: &file.path, count: 0, bytes: 0 });
-        group.count += 1;
-        group.bytes += file.bytes;
-    }
-    let mut lines = Vec::new();
-    for (folder, Group { first, count, bytes }) in groups {
-        let size = output::bytes(bytes);
-        if count == 1 {
-            lines.push(format!("{size:>10}  {}", first.display()));
-        } else {
-            lines.push(format!("{size:>10}  {}/ ({count} files)", folder.display()));
-        }
-    }
-    lines
-}
-
-/// Indents a line that has no size to the column of the listing's paths.
-fn indented(text: &str) -> String {
-    format!("{:10}  {text}", "")
-}
-
-/// Whether the hosts read secrets that are not written in the project's files.
-fn needs_secrets(packing: &Packing) -> bool {
-    !packing.secret_variables.is_empty() || !packing.credential_files.is_empty()
-}
-
-/// Returns the lines that say which secrets a pack has, and which its receiver must supply.
-fn secret_lines(packing: &Packing, includes_secrets: bool) -> Vec<String> {
-    let mut lines = Vec::new();
-    if !packing.literals.is_empty() {
-        lines.push("It has the secrets that are written in the project's files:".into());
-        lines.extend(packing.literals.iter().map(|literal| indented(literal)));
-    }
-    if !needs_secrets(packing) {
-        return lines;
-    }
-    let heading = if includes_secrets {
-        "It has these secrets of yours:"
-    } else {
-        "Its receiver must supply these, in the folder where the replay starts; --include-secrets packs them:"
-    };
-    lines.push(heading.into());
-    for name in &packing.secret_variables {
-        lines.push(indented(&format!("the variable {name}")));
-    }
-    for file in &packing.credential_files {
-        lines.push(indented(&format!("the file {}", file.display())));
-    }
-    lines
-}
-
-/// Fails if the pack would contain files from the home folder that are not the project's.
-fn refuse_private_files(packing: &Packing) -> Result<(), Failure> {
-    let private = listing(packing.files.iter().filter(|file| file.is_private));
-    if private.is_empty() {
-        return Ok(());
-    }
-    Err(Failure::input(anyhow!(
-        "the hosts read files in your home folder that are not the project's:\n{}\n\
-         To pack these too, add --include-home; --list names each file",
-        private.join("\n")
-    )))
-}
-
 impl Run for PackArgs {
     fn run(self, context: &Context) -> CommandResult {
         let star = self.failure.with_extension("star");
@@ -182,7 +87,7 @@ impl Run for PackArgs {
             return Ok(Exit::Success);
         }
         if !self.include_home {
-            refuse_private_files(&packing)?;
+            packing.refuse_private_files()?;
         }
 
         let path = self.destination();
@@ -194,7 +99,8 @@ impl Run for PackArgs {
             document["is_identical"] = json!(is_identical);
             output::json(&document);
         } else {
-            self.print_written(&packing, &path, is_identical);
+            output::lines(packing.describe(&path, is_identical));
+            next::print(&[next::command("Replay it", "replay", &path, "")]);
         }
         Ok(Exit::Success)
     }
@@ -233,22 +139,6 @@ impl PackArgs {
         for name in &packing.images {
             output::line(&format!("the image {name}"));
         }
-        output::notes(secret_lines(packing, self.include_secrets));
-    }
-
-    /// Prints what the archive at `path` contains. `is_identical` says whether its replay is the saved run exactly.
-    fn print_written(&self, packing: &Packing, path: &Path, is_identical: bool) {
-        let size = output::bytes(path.metadata().map_or(0, |metadata| metadata.len()));
-        output::line(&format!("{} ({size}) has the failure, and:", output::strong(&path.to_string_lossy())));
-        output::lines(listing(packing.files.iter()));
-        for name in &packing.images {
-            output::line(&indented(&format!("the image {name}")));
-        }
-        output::lines(secret_lines(packing, self.include_secrets));
-
-        let supplied = if needs_secrets(packing) && !self.include_secrets { "with yours" } else { "alone" };
-        let result = if is_identical { "is the very same run" } else { "fails in the same way, with another timing" };
-        output::line(&format!("A replay from the pack {supplied} {result}."));
-        next::print(&[next::command("Replay it", "replay", path, "")]);
+        output::notes(packing.secret_lines());
     }
 }

@@ -8,7 +8,6 @@ mod findings;
 mod former;
 pub(crate) mod next;
 mod page;
-mod pass;
 mod progress;
 mod row_command;
 mod table;
@@ -16,7 +15,7 @@ mod table;
 pub(crate) use rumormill_core::escape::shell_word;
 use rumormill_core::property::listed;
 use rumormill_core::secrets::Masks;
-use rumormill_run::{Failure, Found, Mutant, Row, Step, TRIES_MAX, Table, Workbench};
+use rumormill_run::{Failure, Found, Mutant, Step, TRIES_MAX, Table, Workbench, shrinking_progress};
 
 use rumormill_trace::{Finding, Trend};
 
@@ -33,12 +32,7 @@ pub(crate) use row_command::RowCommand;
 /// Shows the progress of the shrinker on `bar`. Other steps of a search are ignored.
 pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
     if let Step::Shrinking { seed, tries, was, now } = step {
-        bar.set(tries.into(), TRIES_MAX.into(), || {
-            format!(
-                "seed {seed} failed; shrinking: {} of {} faults and operations left after {tries} runs",
-                now.faults, was.faults
-            )
-        });
+        bar.set(tries.into(), TRIES_MAX.into(), || shrinking_progress(seed, tries, was, now));
     }
 }
 
@@ -184,7 +178,7 @@ fn print_result(found: &Found, findings: &[Finding], doubt: Option<&str>) {
     {
         print_screen(&failure.screen);
         if only.count > 1 {
-            output::line(&format!("It has failed in {} of {} runs.", only.count, findings::runs(found)));
+            output::line(&format!("It has failed in {} of {} runs.", only.count, found.runs()));
         }
         next::print(&only.commands);
     } else if findings.len() == 1
@@ -213,16 +207,10 @@ fn print_result(found: &Found, findings: &[Finding], doubt: Option<&str>) {
 /// Prints the result of a search in which no run failed. Its only findings are those that are gone.
 fn print_no_failure(found: &Found, findings: &[Finding], doubt: Option<&str>) {
     output::line(&output::strong(&headline(found, findings)));
-    output::lines(pass::lines(found));
+    output::lines(found.evidence());
     for finding in findings {
         output::line(&format!("Gone since the last report: {}", finding.name));
     }
-    if found.table.is_some()
-        && let Some(adds) = found.summary.activity.operations.get("add")
-    {
-        output::line(&format!("{} of {} creates were acknowledged", adds.succeeded, adds.invoked));
-    }
-    output::lines(&found.basis);
     if doubt.is_none() && !found.cancelled {
         output::line("A rarer bug needs a longer search: give it more time with --time-budget, such as 10m or 8h.");
     }
@@ -244,33 +232,7 @@ pub(crate) fn print_screen(lines: &[String]) {
 
 /// Says in one line what a search has found.
 fn headline(found: &Found, findings: &[Finding]) -> String {
-    if !found.causes.is_empty() {
-        return findings::headline(found, findings);
-    }
-    let rows = table_rows(found);
-    let all_rows = output::plural(rows.len() as u64, "row");
-    let failed_rows = rows.iter().filter(|row| row.failure.is_some()).count();
-    if found.cancelled && failed_rows > 0 {
-        return format!("Interrupted: {failed_rows} of {all_rows} failed");
-    }
-    let runs = output::plural(findings::runs(found), "run");
-    let seeds = completed_seeds(found);
-    let parts = if rows.is_empty() { seeds } else { format!("{all_rows}, and {seeds} with random faults") };
-    if found.cancelled {
-        format!("Interrupted, with no failure in {runs} ({parts})")
-    } else if found.inconclusive.is_some() {
-        format!("No verdict after {runs} ({parts})")
-    } else {
-        format!("No failure in {runs} ({parts})")
-    }
-}
-
-/// Returns the rows of the table, or none if the search has no table.
-fn table_rows(found: &Found) -> &[Row] {
-    match &found.table {
-        Some(table) => &table.rows,
-        None => &[],
-    }
+    if found.causes.is_empty() { found.headline_without_failure() } else { findings::headline(found, findings) }
 }
 
 /// Says for how many findings the time ran out during shrinking, if it did for any.
@@ -326,18 +288,9 @@ pub(crate) fn program() -> String {
     shell_word(&std::env::args_os().next().unwrap_or_else(|| "rumormill".into()).to_string_lossy())
 }
 
-/// Formats the number of completed seeds and branches.
-fn completed_seeds(found: &Found) -> String {
-    let seeds = output::plural(found.held, "seed");
-    match found.summary.branches {
-        0 => seeds,
-        branches => format!("{seeds} and {} branches", output::count(branches)),
-    }
-}
-
 /// Returns the counters that `--verbose` prints: seeds, properties, activity, and faults that never happened.
 fn counters(found: &Found) -> String {
-    let mut lines = vec![format!("{} completed", completed_seeds(found))];
+    let mut lines = vec![format!("{} completed", found.completed_seeds())];
     if !found.checked.is_empty() {
         lines.push(format!("checked: {}", listed(&found.checked)));
     }

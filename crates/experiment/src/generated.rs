@@ -143,5 +143,15 @@ fn parameter(name: &str, value: &Value) -> Option<Parameter> {
     };
     let fixed = default.as_f64().filter(|_| name == "peers");
     let (help, choices, variables) = Default::default();
-    Some(Parameter { name: name.into(), kind, default, help, min: fixed, max: fixed, choices, variables })
+    Some(Parameter {
+        name: name.into(),
+        kind,
+        default,
+        help,
+        min: fixed,
+        max: fixed,
+        choices,
+        variables,
+        is_fixed: false,
+    })
 }

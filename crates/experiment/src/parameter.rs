@@ -33,6 +33,8 @@ pub struct Parameter {
     pub choices: Vec<String>,
     /// The variables that an expression may use.
     pub variables: Vec<String>,
+    /// Whether only the default is allowed. A saved run fixes the parameters from which its plan was built.
+    pub is_fixed: bool,
 }
 
 /// The type of a parameter.
@@ -187,7 +189,8 @@ mod tests {
         let (min, max) = (Some(1.0), Some(100.0));
         let choices = vec!["auto".into(), "yes".into()];
         let variables = vec!["peerid".into()];
-        Parameter { name: "it".into(), kind, default: json!(1), help: String::new(), min, max, choices, variables }
+        let help = String::new();
+        Parameter { name: "it".into(), kind, default: json!(1), help, min, max, choices, variables, is_fixed: false }
     }
 
     #[test]

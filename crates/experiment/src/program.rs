@@ -45,6 +45,12 @@ pub enum ProgramKind {
 }
 
 impl Program {
+    /// Whether its peers are simulated hosts that run unmodified programs.
+    #[must_use]
+    pub fn has_hosts(&self) -> bool {
+        matches!(self.kind, ProgramKind::Servers | ProgramKind::Maelstrom)
+    }
+
     /// The argument of `python(..)` that says that the program has asyncio hosts. Earlier releases needed it.
     pub const ISOLATE: &str = "isolate";
 

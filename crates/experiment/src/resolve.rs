@@ -76,7 +76,11 @@ impl Experiment {
     }
 
     fn resolve_noting(&self, chosen: &Values, notes: &mut Notes) -> Result<Setup, Problems> {
-        let parameters = self.parameters(chosen)?;
+        self.setup_with(self.parameters(chosen)?, notes)
+    }
+
+    /// Evaluates the file's network, faults and stop condition for these parameters.
+    pub(super) fn setup_with(&self, parameters: Parameters, notes: &mut Notes) -> Result<Setup, Problems> {
         let peers = parameters.peers().map_err(|error| Problem::field("peers", error.to_string()))?;
         let file = self.file();
         let mut scenario = language::scenario(&file, &self.source, &parameters.0)?;
@@ -117,6 +121,12 @@ impl Experiment {
         let value_of = |name: &str, default| chosen.get(name).unwrap_or(default);
         for parameter in &self.parameters {
             match parameter.read(value_of(&parameter.name, &parameter.default)) {
+                Ok(value) if parameter.is_fixed && parameter.read(&parameter.default).as_ref() != Ok(&value) => {
+                    let message =
+                        "it has shaped this saved run's network or faults, so another value would have no effect";
+                    let advice = "set it in the experiment from which the run was saved";
+                    problems.push(Problem::field(&parameter.name, message).next(advice));
+                }
                 Ok(value) => _ = values.insert(parameter.name.clone(), value),
                 Err(problem) => problems.push(problem),
             }

@@ -131,7 +131,11 @@ fn experiment_round_trips_through_its_text_form() {
     let flood = gallery().find("flood").unwrap();
     let setup = flood.resolve(&Values::new()).unwrap();
     let again = read(&flood.write("", "it", &Values::new(), &setup, None).text).unwrap();
-    assert_eq!(again.parameters, flood.parameters);
+    let mut expected = flood.parameters.clone();
+    for parameter in &mut expected {
+        parameter.is_fixed = ["degree", "loss"].contains(&&*parameter.name);
+    }
+    assert_eq!(again.parameters, expected);
 }
 
 #[test]

@@ -10,7 +10,7 @@ use rumormill_core::property::Gap;
 use rumormill_core::{Topology, Value};
 use serde_json::Value as Json;
 
-use super::{Experiment, Kind, Parameter, Program, Setup, Values};
+use super::{Experiment, Kind, Parameter, Program, Reach, Setup, Values};
 
 /// The topic of every file that is written here.
 const SAVED_TOPIC: &str = "Saved runs";
@@ -64,6 +64,10 @@ impl Experiment {
         let parameters =
             self.parameters.iter().map(|one| parameter(one, values.get(&one.name).unwrap_or(&one.default)));
         field("parameters", &list(parameters));
+        let fixed = self.fixed_by_saving(setup);
+        if !fixed.is_empty() {
+            field("fixed", &format!("[{}]", fixed.join(", ")));
+        }
         let conditions = parts(&setup.plan.network.conditions);
         field("network", &if conditions.is_empty() { latency } else { format!("{latency} + {conditions}") });
         field("topology", &topology(setup.topology));
@@ -104,6 +108,17 @@ impl Experiment {
         );
         text += ")\n";
         Written { text, matrix }
+    }
+
+    /// Returns the quoted names of the parameters that lose their effect once the plan is written as literals.
+    fn fixed_by_saving(&self, setup: &Setup) -> Vec<String> {
+        let mut names = Vec::new();
+        for parameter in &self.parameters {
+            if parameter.name != "peers" && self.reach_of(&setup.parameters, parameter) != Reach::Protocol {
+                names.push(quote(&parameter.name));
+            }
+        }
+        names
     }
 }
 

@@ -23,3 +23,12 @@ pub mod view;
 fn link_name(id: &str, started: &str) -> String {
     format!("{id}-{}", started.replace(|c: char| !c.is_ascii_digit(), ""))
 }
+
+/// The folder, within that of the runs, in which a lab keeps its jobs and added services for the next lab.
+const STATE_FOLDER: &str = ".lab";
+
+/// Writes a file of the lab's state.
+fn store(file: &std::path::Path, value: &impl serde::Serialize) -> std::io::Result<()> {
+    std::fs::create_dir_all(rumormill_fs::parent(file))?;
+    rumormill_fs::replace(file, &serde_json::to_string(value)?)
+}

@@ -4,11 +4,10 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::plan::Plan;
+use rumormill_experiment::Problem;
+use rumormill_run::Workbench;
 use rumormill_run::rewind::Rewind;
-use rumormill_run::{SimulateError, Workbench};
 use rumormill_trace::RunFile;
-
-use rumormill_run::settings_of;
 
 /// Maximum number of runs open for rewinding; the least recently used is evicted.
 const OPEN_MAX: usize = 2;
@@ -16,54 +15,38 @@ const OPEN_MAX: usize = 2;
 #[derive(Default)]
 pub(crate) struct Rewinds(Mutex<VecDeque<Open>>);
 
+type Shared = Arc<Mutex<Box<dyn Rewind>>>;
+
 struct Open {
     run: String,
     /// The fault plan used for the re-execution. Injecting a fault changes the run's plan and invalidates this entry.
     plan: Plan,
-    rewind: Arc<Mutex<Box<dyn Rewind>>>,
-}
-
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub(crate) enum RewindStartError {
-    #[error("{run} ran as {mode}, and only a simulation can be re-executed to show its state")]
-    NotSimulated { run: String, mode: rumormill_trace::Mode },
-    /// The run's protocol is unknown to this program.
-    #[error(transparent)]
-    Protocol(#[from] rumormill_experiment::Problem),
-    #[error("this program cannot re-execute the run: {0}")]
-    Simulate(#[from] SimulateError),
+    /// The hash of the program's files. Going back in time starts the program again, so an edit invalidates this entry.
+    code: String,
+    rewind: Shared,
 }
 
 impl Rewinds {
     /// Returns the cached re-execution of `run`, or starts a new one from `file`.
     ///
     /// # Errors
-    /// Fails if the run cannot be re-executed.
-    pub fn open(
-        &self,
-        run: &str,
-        file: &RunFile,
-        workbench: &Workbench,
-    ) -> Result<Arc<Mutex<Box<dyn Rewind>>>, RewindStartError> {
-        if file.mode != rumormill_trace::Mode::Sim {
-            return Err(RewindStartError::NotSimulated { run: file.name.clone(), mode: file.mode });
-        }
+    /// Fails if the run cannot be re-executed, or then differs from `file`.
+    pub fn open(&self, run: &str, file: &RunFile, workbench: &Workbench) -> Result<Shared, Problem> {
+        let code = workbench.code_hash(file);
         let mut open = self.lock();
-        if let Some(index) = open.iter().position(|entry| entry.run == run && entry.plan == file.plan)
-            && let Some(entry) = open.remove(index)
-        {
-            let rewind = Arc::clone(&entry.rewind);
-            open.push_back(entry);
-            return Ok(rewind);
-        }
-        let protocol = workbench.protocol_of_run(file)?;
-        open.retain(|entry| entry.run != run);
-        while open.len() >= OPEN_MAX {
+        let known = open.iter().position(|entry| entry.run == run).and_then(|index| open.remove(index));
+        let entry = match known {
+            Some(entry) if entry.plan == file.plan && entry.code == code => entry,
+            _ => {
+                let rewind = Arc::new(Mutex::new(workbench.rewind(file)?));
+                Open { run: run.into(), plan: file.plan.clone(), code, rewind }
+            }
+        };
+        let rewind = Arc::clone(&entry.rewind);
+        open.push_back(entry);
+        if open.len() > OPEN_MAX {
             open.pop_front();
         }
-        let rewind = Arc::new(Mutex::new(protocol.rewind(&file.parameters, settings_of(file, 1))?));
-        open.push_back(Open { run: run.into(), plan: file.plan.clone(), rewind: Arc::clone(&rewind) });
         Ok(rewind)
     }
 

@@ -6,7 +6,6 @@
 
 use std::io::{self, BufWriter, Write};
 use std::net::IpAddr;
-use std::sync::atomic::AtomicBool;
 
 use pcap_file::DataLink;
 use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketBlock;
@@ -24,8 +23,9 @@ use rumormill_programs::decode_packet;
 use rumormill_programs::{Packet, address_of};
 use rumormill_trace::RunFile;
 
+use crate::Workbench;
+use crate::replay::end_of;
 use crate::rewind::Rewind;
-use crate::{Workbench, settings_of};
 
 /// A run of hosts that is known to repeat, and whose packets can be written.
 pub struct Capture {
@@ -42,21 +42,18 @@ impl Workbench {
     /// # Errors
     /// When the run has no hosts, has not finished, or does not repeat.
     pub fn capture(&self, run: &RunFile) -> Result<Capture, Problem> {
+        if run.digest.is_none() {
+            return Err(Problem::new(format!("{} did not finish", run.name)).next("export a finished simulation"));
+        }
         if run.plan.file_system().is_none() {
             let problem = Problem::new(format!("{} has no simulated hosts, and so no packets", run.name));
             return Err(problem.next("pcap is for servers(..), tokio and asyncio; try --format perfetto"));
         }
-        if !self.replay(run, 1, &mut |_| {}, &AtomicBool::new(false))?.is_some_and(|replayed| replayed.same) {
-            let problem =
-                Problem::new(format!("{} differs when it is repeated, and packets are not recorded", run.name));
-            return Err(problem.next("restore its programs and their environment, or export a new run"));
-        }
-        let protocol = self.protocol_of_run(run)?;
-        let rewind = protocol.rewind(&run.parameters, settings_of(run, 1));
+        let rewind = self.rewind(run)?;
         Ok(Capture {
-            run: rewind.map_err(|error| Problem::new(format!("{} cannot run: {error}", run.name)))?,
-            masks: protocol.masks(),
-            end: Instant::from_nanos((run.virtual_seconds * 1e9).round() as u64),
+            run: rewind,
+            masks: self.protocol_of_run(run)?.masks(),
+            end: end_of(run),
             sent: run.messages.sent,
         })
     }

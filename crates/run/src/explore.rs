@@ -7,8 +7,10 @@ mod conclude;
 mod failure;
 mod found;
 mod naming;
+mod pass;
 mod prepared;
 mod progress;
+mod verdict;
 
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
@@ -23,8 +25,12 @@ use super::{RunRequest, Workbench};
 pub use super::variants::{Size, TRIES_MAX};
 pub use failure::{Failure, screen, suspect};
 pub use found::{Found, Nondeterminism};
+pub use pass::share_of_functions;
 pub(crate) use prepared::Prepared;
-pub use progress::Step;
+pub use progress::{Step, shrinking_progress};
+
+/// The fewest seeds of a search that the user has limited neither by its seeds nor by its time.
+pub const SEEDS_MIN: u64 = 100;
 
 /// A request for a search: the experiment, its seeds, the limits of the search, and the folders that it writes.
 #[derive(Clone, Debug)]
@@ -66,6 +72,13 @@ impl SearchRequest {
             failures: "failures".into(),
             corpus: None,
         }
+    }
+
+    /// Returns the request for the limits that a user has given. Without any, the search does the usual amount of work.
+    #[must_use]
+    pub fn within(run_request: RunRequest, seeds: Option<RangeInclusive<u64>>, time_budget: Option<Duration>) -> Self {
+        let seeds_min = if seeds.is_none() && time_budget.is_none() { Some(SEEDS_MIN) } else { None };
+        Self { seeds_min, time_budget, ..Self::new(run_request, seeds.unwrap_or(1..=u64::MAX)) }
     }
 
     /// Returns what is left of the time budget of a search that started at `began`.

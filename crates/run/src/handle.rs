@@ -170,19 +170,24 @@ impl RunController {
         }
     }
 
-    /// Injects a fault and returns it with its time. Blocks until it is applied, typically for tens of milliseconds.
-    /// The fault is added to the run's plan, so simulating that plan reproduces the run.
+    /// Injects faults at one instant, and returns them with their time. Blocks until they are applied, typically for
+    /// tens of milliseconds. They are added to the run's plan, so simulating that plan reproduces the run.
     ///
     /// # Errors
-    /// When the fault is invalid for this run, or the run has ended.
-    pub fn inject(&self, fault: Fault) -> Result<Timed, InjectError> {
-        self.check(&fault)?;
-        let answer = self.control.request_fault(fault)?;
-        match answer.recv_timeout(INJECT_TIMEOUT) {
-            Ok(answer) => answer,
-            Err(std::sync::mpsc::RecvTimeoutError::Timeout) => Err(InjectError::Late),
-            Err(std::sync::mpsc::RecvTimeoutError::Disconnected) => Err(InjectError::Over),
+    /// When a fault is invalid for this run, or the run has ended.
+    pub fn inject(&self, faults: Vec<Fault>) -> Result<Vec<Timed>, InjectError> {
+        for fault in &faults {
+            self.check(fault)?;
         }
+        let mut applied = Vec::new();
+        for answer in self.control.request_faults(faults)? {
+            applied.push(match answer.recv_timeout(INJECT_TIMEOUT) {
+                Ok(answer) => answer?,
+                Err(std::sync::mpsc::RecvTimeoutError::Timeout) => return Err(InjectError::Late),
+                Err(std::sync::mpsc::RecvTimeoutError::Disconnected) => return Err(InjectError::Over),
+            });
+        }
+        Ok(applied)
     }
 
     fn check(&self, fault: &Fault) -> Result<(), InjectError> {
@@ -243,20 +248,24 @@ impl Control {
         self.lock().stop
     }
 
-    fn request_fault(&self, fault: Fault) -> Result<Receiver<Result<Timed, InjectError>>, InjectError> {
-        let (answer, receiver) = channel();
+    fn request_faults(&self, faults: Vec<Fault>) -> Result<Vec<Receiver<Result<Timed, InjectError>>>, InjectError> {
         let mut pending = self.lock();
         if pending.is_over {
             return Err(InjectError::Over);
         }
-        if pending.manual_faults == MANUAL_FAULTS_MAX {
+        if pending.manual_faults as usize + faults.len() > MANUAL_FAULTS_MAX as usize {
             return Err(InjectError::Full);
         }
-        pending.manual_faults += 1;
-        pending.faults.push(FaultRequest { fault, answer });
+        let mut receivers = Vec::new();
+        for fault in faults {
+            let (answer, receiver) = channel();
+            pending.manual_faults += 1;
+            pending.faults.push(FaultRequest { fault, answer });
+            receivers.push(receiver);
+        }
         drop(pending);
         self.wakeup.notify_all();
-        Ok(receiver)
+        Ok(receivers)
     }
 
     pub(super) fn take_faults(&self) -> Vec<FaultRequest> {

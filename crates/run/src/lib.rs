@@ -40,6 +40,7 @@ mod simulate;
 mod speed;
 mod start;
 mod sweep;
+mod takeover;
 mod trial;
 mod variants;
 mod verdict;
@@ -53,12 +54,12 @@ use rumormill_core::plan::Timed;
 use rumormill_search::Assessment;
 use rumormill_trace::{RunFile, State};
 
-pub use branch::{Branched, Change};
+pub use branch::{Branched, Change, changeable_parameters, setup_of};
 pub use capture::Capture;
 pub use exhaust::Exhausted;
-pub use explore::{Failure, Found, Nondeterminism, SearchRequest, Size, Step, TRIES_MAX};
+pub use explore::{Failure, Found, Nondeterminism, SEEDS_MIN, SearchRequest, Size, Step, TRIES_MAX};
 #[doc(hidden)]
-pub use explore::{screen, suspect};
+pub use explore::{screen, share_of_functions, shrinking_progress, suspect};
 pub use handle::{InjectError, MANUAL_FAULTS_MAX, RunController, RunHandle};
 #[doc(hidden)]
 pub use legend::legend;
@@ -69,7 +70,7 @@ pub use observer::{Observer, Progress};
 pub use recheck::Rechecked;
 pub use registry::{Checked, PeerProcessError, PropertyLine, Registry, Runnable, SimulateError, Simulated};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use registry::{packed::unpack, packing::PACKAGES, packing::PackedFile, packing::Packing};
+pub use registry::{packed::unpack, packing::PackedFile, packing::Packing};
 pub use reorder::{REORDER_WINDOW, ReorderBuffer};
 pub use replay::Replayed;
 pub use replay::settings_of;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use rumormill_core::Instant;
-use rumormill_core::plan::Timed;
 use rumormill_core::trace::Event;
 use rumormill_trace::{Messages, RunFile, Target};
 use serde::Serialize;
@@ -21,9 +20,9 @@ pub trait Observer: Send {
         let _ = event;
     }
 
-    /// Called when a manual fault is injected, before the events that it causes.
-    fn planned(&mut self, timed: &Timed) {
-        let _ = timed;
+    /// Called before the run's first event, and before the events of each manual fault, which changes its plan.
+    fn planned(&mut self, run: &RunFile) {
+        let _ = run;
     }
 
     /// Called 10 to 50 times a second with the run's time and progress.

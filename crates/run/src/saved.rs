@@ -61,7 +61,10 @@ impl Workbench {
     }
 
     /// Resolves an experiment with its defaults, and with the seed that it was saved with, if any.
-    pub(crate) fn resolve_saved(&self, experiment: &str) -> Result<Resolved, Problems> {
+    ///
+    /// # Errors
+    /// When the experiment is unknown or invalid.
+    pub fn resolve_saved(&self, experiment: &str) -> Result<Resolved, Problems> {
         let mut run_request = RunRequest::new(experiment);
         if let Some(seed) = self.gallery.find(experiment)?.seed() {
             run_request.seed = seed;

@@ -4,15 +4,15 @@ use std::time::{Duration, Instant as Wall};
 
 use rumormill_core::explanation::Explanation;
 use rumormill_core::plan::Timed;
-use rumormill_core::trace::Sink;
+use rumormill_core::trace::{Event, Sink};
 use rumormill_core::{Instant, Outcome};
 use rumormill_sim::{Settings, Status};
 use rumormill_trace::{Messages, RunFile, Target};
 
 use super::handle::{FaultRequest, InjectError};
-use super::start::{End, Running};
+use super::start::{End, EventSinks, Running};
 use super::{Progress, Speed, limits, replay, trial};
-use crate::{Checked, Simulated};
+use crate::{Checked, SimulateError, Simulated};
 
 /// The target wall-clock duration of one simulation step at full speed. It bounds the delay of a stop request.
 const SLICE: Duration = Duration::from_millis(40);
@@ -30,16 +30,11 @@ const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(20);
 impl Running {
     /// Runs the simulation to its end, and stores its concrete plan, its violations and its assessment.
     pub(super) fn simulate(&mut self) -> End {
-        let sink: Option<Box<dyn Sink + Send>> =
-            if self.wants_events { Some(Box::new(self.sinks.clone())) } else { None };
-        let parameters = &self.resolved.setup.parameters;
-        let checked = Checked { names: &self.file.checks, exactly_from: None };
-        let simulation = self.protocol.simulate_checked(parameters, self.resolved.settings(), sink, checked);
-        let mut simulation = match simulation {
+        let mut simulation = match self.new_simulation() {
             Ok(simulation) => simulation,
             Err(error) => return End { outcome: Outcome::Failed, digest: None, error: Some(error.to_string()) },
         };
-        let (outcome, error) = self.drive(&mut *simulation);
+        let (outcome, error) = self.drive(&mut simulation);
         let report = simulation.report();
         let is_adaptive = self.file.plan.is_adaptive();
         if is_adaptive && let Some(plan) = simulation.concrete_plan() {
@@ -66,6 +61,34 @@ impl Running {
         End { outcome, digest: Some(report.digest.to_string()), error }
     }
 
+    /// Creates the simulation of the run's current plan. The events that the run has already emitted are skipped.
+    fn new_simulation(&self) -> Result<Box<dyn Simulated>, SimulateError> {
+        let mut sink: Option<Box<dyn Sink + Send>> = None;
+        if self.wants_events {
+            sink = Some(Box::new(Skipping { left: self.sinks.lock().emitted, sinks: self.sinks.clone() }));
+        }
+        let settings = Settings { plan: self.file.plan.clone(), ..self.resolved.settings() };
+        let checked = Checked { names: &self.file.checks, exactly_from: None };
+        self.protocol.simulate_checked(&self.resolved.setup.parameters, settings, sink, checked)
+    }
+
+    /// Injects a manual fault. A simulation cannot forget scripted faults, so if some have to make way, it is repeated
+    /// up to the present without them.
+    fn inject(&mut self, simulation: &mut Box<dyn Simulated>, request: FaultRequest) -> Result<(), SimulateError> {
+        let FaultRequest { fault, answer } = request;
+        let injected = simulation.inject(fault.clone()).map_err(|error| InjectError::of(&error));
+        let timed = injected.map(|at| Timed { at, fault });
+        let has_dropped_faults = timed.as_ref().is_ok_and(|timed| self.note_fault(timed));
+        // Ignore send errors: the requester may have stopped waiting.
+        let _ = answer.send(timed);
+        if has_dropped_faults {
+            let now = simulation.status().now;
+            *simulation = self.new_simulation()?;
+            simulation.run_until(now);
+        }
+        Ok(())
+    }
+
     /// Explains a checked simulation that failed, by running it again. A stop request ends the replays early.
     pub(super) fn explain(&self, file: &RunFile) -> Option<Explanation> {
         let has_failed = matches!(file.outcome?, Outcome::Violated | Outcome::TimeLimit | Outcome::Failed);
@@ -81,20 +104,16 @@ impl Running {
     }
 
     /// Advances the simulation in steps, and serves requests between them. Returns the outcome and the error, if any.
-    fn drive(&mut self, simulation: &mut dyn Simulated) -> (Outcome, Option<String>) {
+    fn drive(&mut self, simulation: &mut Box<dyn Simulated>) -> (Outcome, Option<String>) {
         let run_request = &self.resolved.run_request;
         let speed = run_request.speed;
         let from = run_request.branch.as_ref().map_or(Instant::ZERO, |branch| Instant::ZERO + branch.at);
         let mut pace = Pace::new(speed, from);
         loop {
-            for FaultRequest { fault, answer } in self.control.take_faults() {
-                let injected = simulation.inject(fault.clone()).map_err(|error| InjectError::of(&error));
-                let timed = injected.map(|at| Timed { at, fault });
-                if let Ok(timed) = &timed {
-                    self.note_fault(timed);
+            for request in self.control.take_faults() {
+                if let Err(error) = self.inject(simulation, request) {
+                    return (Outcome::Failed, Some(error.to_string()));
                 }
-                // Ignore send errors: the requester may have stopped waiting.
-                let _ = answer.send(timed);
             }
             if self.control.is_stopped() {
                 return (Outcome::Stopped, None);
@@ -133,6 +152,22 @@ impl Running {
             done: status.done,
             pids: Vec::new(),
             trace_dropped: 0,
+        }
+    }
+}
+
+/// A sink that skips its first events.
+struct Skipping {
+    left: u64,
+    sinks: EventSinks,
+}
+
+impl Sink for Skipping {
+    fn event(&mut self, event: &Event) {
+        if self.left > 0 {
+            self.left -= 1;
+        } else {
+            self.sinks.event(event);
         }
     }
 }

@@ -39,10 +39,13 @@ pub(super) fn start(
     protocol: Arc<dyn Runnable>,
     peer: super::PeerCommand,
     cluster: Option<Arc<Cluster>>,
-    observer: Box<dyn Observer>,
+    mut observer: Box<dyn Observer>,
 ) -> Result<RunHandle, StartError> {
     let mut file = resolved.run_file();
     file.checks = resolved.checks(&protocol.properties())?;
+    if let Some(program) = resolved.experiment.program() {
+        file.modules = crate::cluster::code::Code::modules_of(&program);
+    }
     let recorder = match &resolved.run_request.record {
         Some(runs) => Some(Recorder::create(runs, file.clone())?),
         None => None,
@@ -50,6 +53,7 @@ pub(super) fn start(
     if let Some(recorder) = &recorder {
         file = recorder.file().clone();
     }
+    observer.planned(&file);
     let folder = recorder.as_ref().map(|recorder| recorder.folder().to_path_buf());
     let control = Arc::new(Control::default());
     let controller = RunController::new(&control, &resolved);
@@ -62,7 +66,7 @@ pub(super) fn start(
         cluster,
         control: Arc::clone(&control),
         wants_events: recorder.is_some() || observer.wants_events(),
-        sinks: EventSinks(Arc::new(Mutex::new(Consumers { recorder, observer, trace_checker: None }))),
+        sinks: EventSinks(Arc::new(Mutex::new(Consumers { recorder, observer, trace_checker: None, emitted: 0 }))),
         began: Wall::now(),
         busy: Duration::ZERO,
     };
@@ -153,14 +157,15 @@ impl Running {
     }
 
     /// Adds a manual fault to the run's plan and recording. The observer is notified before the fault's trace event.
-    pub(super) fn note_fault(&mut self, timed: &Timed) {
-        self.file.plan.faults.push(timed.clone());
-        self.file.by_hand += 1;
+    /// Returns whether scripted faults had to make way for it.
+    pub(super) fn note_fault(&mut self, timed: &Timed) -> bool {
+        let has_dropped_faults = crate::takeover::add_manual_fault(&mut self.file, timed.clone());
         let out = &mut *self.sinks.lock();
         if let Some(recorder) = &mut out.recorder {
             recorder.describe(&self.file);
         }
-        out.observer.planned(timed);
+        out.observer.planned(&self.file);
+        has_dropped_faults
     }
 
     /// Publishes the progress to the observer and the handle.
@@ -192,6 +197,8 @@ pub(super) struct Consumers {
     pub(super) observer: Box<dyn Observer>,
     /// The online trace checker. Set only when properties of real peers are checked.
     pub(super) trace_checker: Option<OnlineChecker>,
+    /// The number of events so far.
+    pub(super) emitted: u64,
 }
 
 impl EventSinks {
@@ -202,6 +209,7 @@ impl EventSinks {
 
 impl Consumers {
     fn emit(&mut self, event: &Event) {
+        self.emitted += 1;
         if let Some(recorder) = &mut self.recorder {
             recorder.event(event);
         }

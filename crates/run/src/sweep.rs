@@ -204,7 +204,11 @@ impl Workbench {
                 let Some(resolved) = points.get(point) else { return };
                 let gauges = if is_measured { Some(Gauges::default()) } else { None };
                 let trial = self.measured_trial(resolved, &resolved.setup, seed, cancel, gauges);
-                let Some(trial) = trial else { continue };
+                let trial = match trial {
+                    Some(trial) => trial,
+                    None if cancel.load(Ordering::Relaxed) => return,
+                    None => Trial::failed("the run could not start".into()),
+                };
                 let measures = measures(resolved, &trial);
                 let run = RunOfSweep { point, seed, outcome: trial.outcome, error: trial.error, measures };
                 progress(&run);

@@ -40,7 +40,7 @@ pub(crate) struct Trial {
 }
 
 /// Builds the simulation of a run, with its checks. Returns `None` if the run cannot start.
-fn simulation(
+pub(super) fn simulation(
     protocol: &dyn Runnable,
     resolved: &Resolved,
     sink: Option<Box<dyn Sink + Send>>,
@@ -115,8 +115,7 @@ impl Workbench {
         }
         match catch_panic(|| self.simulate_alone(&resolved, cancel, gauges)) {
             Ok(trial) => trial,
-            // A run that panics counts as failed, with no measurements.
-            Err(panic) => Some(Trial { error: Some(panic), ..Trial::of_file(&RunFile::default()) }),
+            Err(panic) => Some(Trial::failed(panic)),
         }
     }
 
@@ -163,6 +162,11 @@ impl Workbench {
 }
 
 impl Trial {
+    /// Returns the result of a run that has failed before anything was measured.
+    pub(super) fn failed(error: String) -> Self {
+        Self { error: Some(error), ..Self::of_file(&RunFile::default()) }
+    }
+
     fn of_report(report: &Report, wall: Duration) -> Self {
         let rumormill_sim::Messages { sent, delivered, dropped, bytes, .. } = report.messages;
         let mut targets = BTreeMap::new();

@@ -78,7 +78,7 @@ struct Task<'a> {
 }
 
 impl Workbench {
-    /// Runs a saved failure, its neighbours and a new search. `order` names its file, which must have been
+    /// Runs a saved failure, its neighbours and a new search. `run_request` names its file, which must have been
     /// [opened](Workbench::open), and has the threads of that search. Another run that fails is saved in `folder`.
     ///
     /// # Errors

@@ -29,8 +29,9 @@ fn main() {
     for pattern in
         ["dropped", "sent compare then dropped within 500ms", "\"no such text\"", "crashed not followed by restarted"]
     {
-        let found =
-            timed(&format!("search {pattern}"), || run.search(&SearchQuery::new(Pattern::parse(pattern).unwrap())));
+        let found = timed(&format!("search {pattern}"), || {
+            run.search(&SearchQuery::new(Pattern::parse(pattern, &Default::default()).unwrap()))
+        });
         println!("    {} results, {} events looked at", found.results.len(), found.scanned);
     }
     let charts = timed("charts", || run.charts(None));

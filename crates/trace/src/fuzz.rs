@@ -27,8 +27,8 @@ pub fn fuzz_read(bytes: &[u8]) {
 /// When that check fails.
 pub fn fuzz_pattern(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
-    if let Ok(pattern) = Pattern::parse(text) {
-        let again = Pattern::parse(&pattern.to_string());
+    if let Ok(pattern) = Pattern::parse(text, &Default::default()) {
+        let again = Pattern::parse(&pattern.to_string(), &Default::default());
         assert!(
             again.as_ref() == Ok(&pattern) || pattern.to_string().len() > PATTERN_BYTES_MAX,
             "{pattern}: {again:?}"

@@ -21,6 +21,7 @@ mod disk;
 mod events;
 mod explanation_file;
 mod export;
+pub mod formatting;
 mod fuzz;
 mod hash;
 mod io_hints;

@@ -96,6 +96,9 @@ pub struct RunFile {
     pub violations: Vec<Violation>,
     /// Number of faults in the plan that a user injected interactively during the run.
     pub by_hand: u32,
+    /// A hash of each file that a Python protocol could import, by its path from the protocol's folder.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub modules: BTreeMap<String, String>,
     /// The statecharts that external peers published. Those of built-in protocols are not included.
     pub charts: Vec<Chart>,
 }
@@ -206,6 +209,7 @@ impl Default for RunFile {
             checks: Vec::new(),
             violations: Vec::new(),
             by_hand: 0,
+            modules: BTreeMap::new(),
             charts: Vec::new(),
         }
     }

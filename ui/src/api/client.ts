@@ -27,6 +27,11 @@ export class LabError extends Error {
   }
 }
 
+/** Returns what to tell the user about any error. */
+export function sentenceOf(error: unknown): string {
+  return error instanceof LabError ? error.sentence : String(error);
+}
+
 const UNREACHABLE = "The lab has stopped or is not responding. Restart it with: rumormill lab";
 const SIGNED_OUT =
   "This page is not authorized. Open the URL that the lab printed in the terminal.";

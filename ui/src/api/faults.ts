@@ -1,7 +1,7 @@
 // Manual fault injection, branching and saving. Faults have the same format here as in a run's plan.
 
 import { post, request } from "./client";
-import type { Value } from "./types";
+import type { Param, Value } from "./types";
 
 /** A duration, as serialized in a plan. */
 export interface Span {
@@ -106,9 +106,16 @@ export interface BranchRequest {
 
 const runUrl = (run: string) => `/api/runs/${encodeURIComponent(run)}`;
 
-/** Injects a fault into a live run. The lab adds it to the plan at the returned time. */
-export function inject(run: string, fault: Fault): Promise<{ at_s: number; text: string }> {
-  return request(`${runUrl(run)}/faults`, post({ fault }));
+/** Injects faults into a live run at one instant. The lab adds them to the plan at the returned time. */
+export function inject(run: string, faults: Fault[]): Promise<{ at_s: number; text: string }> {
+  return request(`${runUrl(run)}/faults`, post({ fault: faults[0], more: faults.slice(1) }));
+}
+
+/** Returns the parameters that a branch of the run may change. */
+export function branchParameters(run: string): Promise<Param[]> {
+  return request<{ parameters: Param[] }>(`${runUrl(run)}/branch`).then(
+    (answer) => answer.parameters,
+  );
 }
 
 /** Starts a run that replays its parent up to the branch point and then continues independently. */

@@ -16,6 +16,8 @@ export interface Param {
   max?: number | null;
   choices?: string[] | null;
   variables?: string[] | null;
+  /** Whether a saved run has fixed its value. */
+  is_fixed?: boolean;
 }
 
 export interface Experiment {
@@ -36,8 +38,12 @@ export interface Experiment {
   stop: string;
   /** The seed set in the experiment's file, if any. */
   seed?: number | null;
-  /** Parameter values that replace the defaults during a seed search. */
-  explore?: Record<string, Value>;
+  /** The values that a search tries for the parameters that the user leaves open. */
+  explored?: Record<string, Value[]>;
+  /** Whether it is a saved failure. */
+  failure?: boolean;
+  /** Whether its peers are simulated hosts. */
+  hosts?: boolean;
   /** The properties that the experiment checks. */
   checks?: string[];
   source: string;

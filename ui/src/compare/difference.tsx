@@ -3,6 +3,7 @@
 import type { Comparison } from "../api/analysis";
 import type { LogLine } from "../api/types";
 import { describe } from "../log/format";
+import { withNames } from "../model/hosts";
 import { format, runRoute } from "../state/route";
 import { exact, formatLogTime, plural } from "../text/format";
 import { runLetter } from "./run-styles";
@@ -14,14 +15,24 @@ const ALIGNED = {
     "Real processes have no global event order, so events are compared one peer at a time, ignoring timestamps.",
 };
 
-export function eventSummary(of: LogLine): string {
-  const where = of.peer === 0 ? "network" : `peer ${of.peer}`;
-  return `${where} ${of.kind} ${describe(of, (peer) => `peer ${peer}`)}`
-    .replaceAll(/\s+/g, " ")
-    .trim();
+type Hosts = Comparison["hosts"];
+
+export function eventSummary(of: LogLine, hosts: Hosts = {}): string {
+  const nameOf = (peer: number) => hosts[peer] ?? `peer ${peer}`;
+  const where = of.peer === 0 ? "network" : nameOf(of.peer);
+  const text = describe(of, nameOf);
+  const named = of.kind === "fault" ? withNames(text, (peer) => hosts[peer]) : text;
+  return `${where} ${of.kind} ${named}`.replaceAll(/\s+/g, " ").trim();
 }
 
-function Side({ of, run, letter }: { of: LogLine | null; run: string; letter: string }) {
+interface SideProps {
+  of: LogLine | null;
+  run: string;
+  letter: string;
+  hosts: Hosts;
+}
+
+function Side({ of, run, letter, hosts }: SideProps) {
   if (!of)
     return (
       <li>
@@ -36,14 +47,14 @@ function Side({ of, run, letter }: { of: LogLine | null; run: string; letter: st
   });
   return (
     <li data-side={letter} data-event={of.id}>
-      <strong>{letter}</strong> <span class="number">{formatLogTime(of.t)}</span> {eventSummary(of)}{" "}
-      <a href={format(eventRoute)}>Show in space-time</a>
+      <strong>{letter}</strong> <span class="number">{formatLogTime(of.t)}</span>{" "}
+      {eventSummary(of, hosts)} <a href={format(eventRoute)}>Show in space-time</a>
     </li>
   );
 }
 
 export function FirstDifference({ of }: { of: Comparison }) {
-  const { difference, runs } = of;
+  const { difference, runs, hosts } = of;
   const [left, right] = runs;
   if (!left || !right) return null;
   return (
@@ -60,14 +71,14 @@ export function FirstDifference({ of }: { of: Comparison }) {
             <ol class="difference-before quiet" aria-label="Events before the divergence">
               {difference.before.map((line) => (
                 <li key={line.id}>
-                  <span class="number">{formatLogTime(line.t)}</span> {eventSummary(line)}
+                  <span class="number">{formatLogTime(line.t)}</span> {eventSummary(line, hosts)}
                 </li>
               ))}
             </ol>
           )}
           <ul class="difference-sides">
-            <Side of={difference.left} run={left.id} letter={runLetter(0)} />
-            <Side of={difference.right} run={right.id} letter={runLetter(1)} />
+            <Side of={difference.left} run={left.id} letter={runLetter(0)} hosts={hosts} />
+            <Side of={difference.right} run={right.id} letter={runLetter(1)} hosts={hosts} />
           </ul>
         </>
       ) : (

@@ -1,35 +1,30 @@
 // The "Branch here" dialog: edits the faults and parameters that a branch applies from the cursor on.
 
 import { useState } from "preact/hooks";
+import { branchParameters } from "../api/faults";
 import type { Param, Run, Value } from "../api/types";
 import { withHostNames } from "../model/hosts";
 import type { RunModel } from "../model/run";
 import { asNumber, parameterLabel } from "../setup/field";
 import { SPEEDS } from "../setup/speeds";
 import { cursor } from "../state/cursor";
-import {
-  branchDraft,
-  branchOpen,
-  busy,
-  changeBranch,
-  dropBranch,
-  startBranch,
-} from "../state/faults";
-import { experiments } from "../state/gallery";
+import { busy, changeBranch, dropBranch, startBranch } from "../state/faults";
 import { openModel } from "../state/open-run";
+import { usePolled } from "../state/polled";
+import { session, showDialog } from "../state/session";
 import { describeFault } from "../text/faults";
 import { exact, span } from "../text/format";
 import { Dialog } from "./dialog";
+
+const RETRY_MS = 2000;
 
 export function BranchDialog() {
   const of = openModel.value;
   const at = cursor.value;
   return (
     <Dialog
-      open={branchOpen.value && of !== null && at !== null}
-      close={() => {
-        branchOpen.value = false;
-      }}
+      open={session.value.dialog.value === "branch" && of !== null && at !== null}
+      close={dropBranch}
       title={at ? `Branch at ${span(at.t)}` : "Branch"}
       testid="branch"
     >
@@ -42,7 +37,7 @@ function Branch({ of }: { of: RunModel }) {
   const [speed, setSpeed] = useState("1");
   const [refused, setRefused] = useState<string | null>(null);
   const at = cursor.value;
-  const { faults, values } = branchDraft.value;
+  const { faults, values } = session.value.branchDraft.value;
   const begin = async (event: Event) => {
     event.preventDefault();
     setRefused(await startBranch(speed));
@@ -56,7 +51,7 @@ function Branch({ of }: { of: RunModel }) {
       <h3>Faults at the branch point</h3>
       {faults.length === 0 ? (
         <p class="quiet">
-          None yet. To add one, close this dialog and select a peer or a link. A branch without
+          None yet. To add one, choose Add faults and select a peer or a link. A branch without
           changes has the same digest as this run.
         </p>
       ) : (
@@ -103,9 +98,8 @@ function Branch({ of }: { of: RunModel }) {
         <button
           type="button"
           class="plain"
-          onClick={() => {
-            branchOpen.value = false;
-          }}
+          data-testid="branch-add"
+          onClick={() => showDialog(null)}
         >
           Add faults
         </button>
@@ -117,17 +111,17 @@ function Branch({ of }: { of: RunModel }) {
   );
 }
 
-/** Returns the parameters that can change mid-run: all except the number of peers. */
-function changeable(run: Run): Param[] {
-  const of = experiments.value?.find((e) => e.name === run.experiment);
-  return (of?.parameters ?? []).filter((param) => param.name !== "peers");
-}
-
 function Parameters({ run, values }: { run: Run; values: Record<string, Value> }) {
-  const params = changeable(run);
+  const params =
+    usePolled(
+      run.id,
+      () => branchParameters(run.id),
+      RETRY_MS,
+      () => true,
+    ).value ?? [];
   if (params.length === 0) return null;
   const change = (name: string, value: Value, was: Value) => {
-    const { [name]: _, ...others } = branchDraft.peek().values;
+    const { [name]: _, ...others } = values;
     changeBranch({ values: value === was ? others : { ...others, [name]: value } });
   };
   return (

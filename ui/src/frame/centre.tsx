@@ -2,10 +2,10 @@
 
 import type { ComponentType } from "preact";
 import { CompareView } from "../compare/view";
-import { ExploreView } from "../explore/view";
 import { FailureView } from "../failure/view";
 import { GraphView } from "../graph/view";
 import { HostsView } from "../hosts/view";
+import { JobView } from "../jobs/view";
 import { LogView } from "../log/view";
 import { MetricsView } from "../metrics/view";
 import type { RunModel } from "../model/run";
@@ -18,7 +18,6 @@ import { route, updateRoute, VIEWS, type View } from "../state/route";
 import { timeline } from "../state/timeline";
 import { isOffered } from "../state/views";
 import { StatesView } from "../states/view";
-import { SweepView } from "../sweep/view";
 import { networkProblem } from "../systems/chart-network/status";
 import { ReplicasView } from "../systems/replicas/view";
 import { StoreView } from "../systems/store/view";
@@ -60,8 +59,7 @@ export function Centre() {
       <main class="centre">
         <section class="view">
           {at.at === "compare" && <CompareView runs={at.runs} />}
-          {at.at === "explore" && <ExploreView key={at.job} job={at.job} />}
-          {at.at === "sweep" && <SweepView job={at.job} />}
+          {at.at === "job" && <JobView key={at.job} kind={at.kind} name={at.job} />}
           {at.at === "store" && <StoreView key={at.address} address={at.address} />}
           {at.at === "tracker" && <TrackerView key={at.address} address={at.address} />}
         </section>

@@ -26,7 +26,7 @@ export function Dialog({ open, close, title, testid, wide, children }: Props) {
       class={wide ? "dialog wide" : "dialog"}
       aria-labelledby={name}
       data-testid={testid}
-      onClose={close}
+      onClose={() => open && close()}
       onClick={(event) => {
         if (event.target === dialog.current) close();
       }}

@@ -1,6 +1,6 @@
 // The header: title and progress of the open run, and the page-wide buttons.
 
-import { LabError, lab } from "../api/client";
+import { lab, sentenceOf } from "../api/client";
 import { isMaelstrom } from "../model/maelstrom";
 import type { RunModel } from "../model/run";
 import { inPast } from "../state/cursor";
@@ -127,7 +127,7 @@ function Stop({ id }: { id: string }) {
     try {
       await lab.stop(id);
     } catch (error) {
-      runError.value = error instanceof LabError ? error.sentence : String(error);
+      runError.value = sentenceOf(error);
     }
     await loadRuns();
   };

@@ -23,6 +23,7 @@ const KEYS: [string, [string, string][]][] = [
     "Faults",
     [
       ["k", "crash the selected peers"],
+      ["i", "isolate the selected peers"],
       ["p", "pause or resume them"],
       ["x", "cut the selected link"],
     ],

@@ -4,10 +4,10 @@ import { fitRequests } from "../graph/settings";
 import { clearSelection } from "../inspector/selected";
 import { Status } from "../model/peers";
 import { cursor, goLive, seek, seekEvent, step } from "../state/cursor";
-import { applyFaults } from "../state/faults";
+import { applyFaults, isolate } from "../state/faults";
 import { openModel } from "../state/open-run";
 import { route, updateRoute, VIEWS } from "../state/route";
-import { lassoed } from "../state/selection";
+import { lassoed } from "../state/session";
 import { nextMark, timeline } from "../state/timeline";
 import { isOffered } from "../state/views";
 import { shiftPlaySpeed, togglePlay } from "../strip/playback";
@@ -62,6 +62,13 @@ function crash(): boolean {
   const numbers = selectedPeers();
   if (numbers.length === 0) return false;
   void applyFaults({ crash: { peers: { numbers } } });
+  return true;
+}
+
+function isolateSelection(): boolean {
+  const [model, numbers] = [openModel.peek(), selectedPeers()];
+  if (!model || numbers.length === 0) return false;
+  void isolate(model, numbers);
   return true;
 }
 
@@ -131,6 +138,7 @@ const SHORTCUTS: Record<string, KeyHandler> = {
     return true;
   },
   k: crash,
+  i: isolateSelection,
   p: pauseOrResume,
   x: cut,
   "/": search,

@@ -4,19 +4,17 @@ import { useState } from "preact/hooks";
 import { LabError } from "../api/client";
 import { save } from "../api/faults";
 import type { RunModel } from "../model/run";
-import { saveOpen } from "../state/faults";
 import { loadExperiments } from "../state/gallery";
 import { openModel } from "../state/open-run";
+import { session, showDialog } from "../state/session";
 import { Dialog } from "./dialog";
 
 export function SaveDialog() {
   const of = openModel.value;
-  const close = () => {
-    saveOpen.value = false;
-  };
+  const close = () => showDialog(null);
   return (
     <Dialog
-      open={saveOpen.value && of !== null}
+      open={session.value.dialog.value === "save" && of !== null}
       close={close}
       title="Save as experiment"
       testid="save"
@@ -34,7 +32,9 @@ interface Saved {
 function Save({ of, close }: { of: RunModel; close: () => void }) {
   const { run } = of;
   const [name, setName] = useState(`${run.experiment || "run"}-by-hand`);
-  const [title, setTitle] = useState(`${run.title || run.experiment}, with manual faults`);
+  const [ownTitle, setTitle] = useState<string | null>(null);
+  // The name is what tells saves of one experiment apart.
+  const title = ownTitle ?? `${name.trim()} (${run.title || run.experiment})`;
   const [overwrite, setOverwrite] = useState(false);
   const [refused, setRefused] = useState<LabError | null>(null);
   const [saved, setSaved] = useState<Saved | null>(null);

@@ -4,9 +4,9 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { RunModel } from "../model/run";
 import { kindSlots, roleSlots } from "../state/colors";
 import { openModel, sendRequest, watchRun } from "../state/open-run";
-import { reducedMotion, theme } from "../state/preferences";
+import { reducedMotion, revealInspector, theme } from "../state/preferences";
 import { route, selectedPeer, updateRoute } from "../state/route";
-import { lassoed, setLasso } from "../state/selection";
+import { lassoed, session, setLasso } from "../state/session";
 import { plural } from "../text/format";
 import { readPalette } from "./colors";
 import { expandedCells } from "./expanded-cells";
@@ -26,7 +26,6 @@ import {
   hiddenKinds,
   hiddenRelations,
   opened,
-  peerToReveal,
   toggleGroup,
 } from "./settings";
 import { GraphSummary } from "./summary";
@@ -116,6 +115,7 @@ export function GraphCanvas({ model, community, layout, branches, name }: Props)
   useEffect(() => {
     if (fitRequests.value > 0) viewport?.fit();
   }, [fitRequests.value]);
+  const { peerToReveal } = session.value;
   useEffect(() => {
     if (peerToReveal.value) viewport?.goTo(peerToReveal.value.peer);
   }, [peerToReveal.value]);
@@ -128,27 +128,29 @@ export function GraphCanvas({ model, community, layout, branches, name }: Props)
   useEffect(() => parts?.client.replan(model.run.plan), [parts, model.run.plan]);
 
   return (
-    <div class="picture" ref={host}>
-      <canvas
-        ref={canvas}
-        data-testid={name}
-        data-peers={report?.units ?? 0}
-        data-edges-drawn={report?.edges ?? 0}
-        data-edges-known={report?.known ?? 0}
-        data-path={report?.path?.join("-") ?? ""}
-        data-related-drawn={report?.related.drawn ?? 0}
-        data-related-known={report?.related.known ?? 0}
-        data-sides={report?.sides.join("-") ?? ""}
-        data-layout={layout}
-        data-frames={model.frames}
-        role="img"
-        aria-label={`${plural(report?.units ?? 0, model.aggregated ? "group" : "peer")} and ${plural(report?.edges ?? 0, "link")}; the peer list is the text alternative`}
-      />
-      <svg class="overlay" ref={svg} aria-hidden="true" />
-      {!report && model.size > 0 && <GraphLoading />}
+    <>
+      <div class="picture" ref={host}>
+        <canvas
+          ref={canvas}
+          data-testid={name}
+          data-peers={report?.units ?? 0}
+          data-edges-drawn={report?.edges ?? 0}
+          data-edges-known={report?.known ?? 0}
+          data-path={report?.path?.join("-") ?? ""}
+          data-related-drawn={report?.related.drawn ?? 0}
+          data-related-known={report?.related.known ?? 0}
+          data-sides={report?.sides.join("-") ?? ""}
+          data-layout={layout}
+          data-frames={model.frames}
+          role="img"
+          aria-label={`${plural(report?.units ?? 0, model.aggregated ? "group" : "peer")} and ${plural(report?.edges ?? 0, "link")}; the peer list is the text alternative`}
+        />
+        <svg class="overlay" ref={svg} aria-hidden="true" />
+        {!report && model.size > 0 && <GraphLoading />}
+        {tip && <Tooltip {...tip} size={viewport?.size ?? { width: 0, height: 0 }} />}
+      </div>
       {report && <GraphSummary model={model} report={report} layout={layout} branches={branches} />}
-      {tip && <Tooltip {...tip} size={viewport?.size ?? { width: 0, height: 0 }} />}
-    </div>
+    </>
   );
 }
 
@@ -295,12 +297,15 @@ function choose(viewport: Viewport, unit: number, more: boolean): void {
   else {
     goal.value = null;
     updateRoute({ peer });
+    revealInspector();
   }
 }
 
 function chooseLink(link: [number, number] | null): void {
   goal.value = null;
   setLasso([]);
-  if (link && link[0] > 0 && link[1] > 0) updateRoute({ link });
-  else updateRoute({ peer: null, link: null, event: null });
+  if (link && link[0] > 0 && link[1] > 0) {
+    updateRoute({ link });
+    revealInspector();
+  } else updateRoute({ peer: null, link: null, event: null });
 }

@@ -32,8 +32,6 @@ export const goal = signal<number | null>(null);
 export const hiddenKinds = signal<ReadonlySet<number>>(new Set());
 /** Incremented to make every graph zoom to fit. */
 export const fitRequests = signal(0);
-/** The peer to bring into view. An object, so that requesting the same peer twice has an effect. */
-export const peerToReveal = signal<{ peer: number } | null>(null);
 
 /** The kinds of simulated TCP's acknowledgements and retransmissions, which are hidden at first. */
 const TRANSPORT_KINDS = ["TCP control", "TCP retransmission"];

@@ -1,15 +1,16 @@
 // The graph's toolbar: peer search, grouping, link width and layout.
 
 import { useState } from "preact/hooks";
+import { focusFaultControls } from "../inspector/fault-controls";
 import { type Collapse, collapses, grouping } from "../model/grouping";
 import type { RunModel } from "../model/run";
 import { sitesOf } from "../model/sites";
 import { hasSpread } from "../protocol/spread";
 import { watchRun } from "../state/open-run";
 import { updateRoute } from "../state/route";
-import { setLasso } from "../state/selection";
+import { session, setLasso } from "../state/session";
 import { noPeerSentence } from "../text/sentences";
-import { bar, by, collapse, fitRequests, goal, layout, opened, peerToReveal } from "./settings";
+import { bar, by, collapse, fitRequests, goal, layout, opened } from "./settings";
 import type { Layout } from "./worker-messages";
 
 const LAYOUT_NAMES: Record<Layout, [string, string]> = {
@@ -196,9 +197,8 @@ function Find({ model }: { model: RunModel }) {
     setLasso([]);
     updateRoute({ peer });
     openGroupOf(model, peer);
-    peerToReveal.value = { peer };
-    // Release the focus so that the global shortcuts work again.
-    if (document.activeElement instanceof HTMLElement) document.activeElement.blur();
+    session.peek().peerToReveal.value = { peer };
+    focusFaultControls();
   };
   return (
     <form

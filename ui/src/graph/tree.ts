@@ -1,7 +1,7 @@
 // Fetches the dissemination tree while it is shown, and polls it while the run is in progress.
 
 import { useEffect, useState } from "preact/hooks";
-import { LabError, request } from "../api/client";
+import { request, sentenceOf } from "../api/client";
 import type { RunModel } from "../model/run";
 import { type Branch, forest } from "./layout/tree";
 
@@ -51,7 +51,7 @@ async function fetchTree(run: string, community: string | null): Promise<Tree> {
     const branches = answer.parents.map(([peer, parent, t]) => ({ peer, parent, t }));
     return { branches: forest(branches), problem: null };
   } catch (error) {
-    return { branches: [], problem: error instanceof LabError ? error.sentence : String(error) };
+    return { branches: [], problem: sentenceOf(error) };
   }
 }
 

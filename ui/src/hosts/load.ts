@@ -1,7 +1,7 @@
 // Loads a host's whole log, and its state at the cursor.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { LabError } from "../api/client";
+import { sentenceOf } from "../api/client";
 import type { HostState, OutputLine } from "../api/hosts";
 import { recording } from "../api/recording";
 import { type Polled, usePolled } from "../state/polled";
@@ -77,7 +77,7 @@ export function useHostState(
         if (stop.signal.aborted) return;
         setKnown({
           value: null,
-          error: error instanceof LabError ? error.sentence : String(error),
+          error: sentenceOf(error),
           t,
         });
       }

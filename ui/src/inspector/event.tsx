@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { LabError } from "../api/client";
+import { sentenceOf } from "../api/client";
 import { type Cone, fetchRecordedEvent, type MessageBody, recording } from "../api/recording";
 import type { LogLine, Run } from "../api/types";
 import { describe, describeIn, kindLabel, textOf } from "../log/format";
@@ -43,7 +43,7 @@ const NOTHING: EventDetails = {
   },
 };
 
-const errorText = (error: unknown) => (error instanceof LabError ? error.sentence : String(error));
+const errorText = (error: unknown) => sentenceOf(error);
 
 function useEvent(of: Run, id: string): EventDetails {
   const run = of.id;

@@ -1,18 +1,18 @@
 // Fault injection buttons for peers and links. With the cursor in the past, they edit a new branch.
 
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { partitionAt } from "../model/partition";
 import { Status } from "../model/peers";
 import type { Request } from "../model/published";
 import type { RunModel } from "../model/run";
 import { cursor } from "../state/cursor";
-import { applyFaults, busy, faultMode } from "../state/faults";
+import { applyFaults, busy, faultMode, isolate, resetLink } from "../state/faults";
 import { watchRun } from "../state/open-run";
+import { rightFolded } from "../state/preferences";
 import { span } from "../text/format";
 import { type ActionField, ActionForm } from "./action-form";
 import {
-  linkFaults,
   type Parsed,
   parseClockSkew,
   parseLinkConditions,
@@ -20,12 +20,37 @@ import {
   parseSlowdown,
 } from "./fault-forms";
 
+const SECTION_ID = "fault-controls";
+
+/** Moves the focus to the selection's fault buttons, once they are drawn. The shortcuts work there too. */
+export function focusFaultControls(): void {
+  rightFolded.value = false;
+  requestAnimationFrame(() => document.getElementById(SECTION_ID)?.focus());
+}
+
 /** Wraps the fault buttons in a section whose heading says when the fault will take effect. */
 function FaultSection({ title, children }: { title: string; children: ComponentChildren }) {
   const now = faultMode.value;
   const at = cursor.value;
+  const focused = useRef<Element | null>(null);
+  // An action can remove its own button, as Crash does. The focus then stays in this section.
+  useEffect(() => {
+    if (focused.current?.isConnected !== false) return;
+    focused.current = null;
+    if (document.activeElement === document.body) document.getElementById(SECTION_ID)?.focus();
+  });
   return (
-    <section class="breaking" aria-label={title} data-testid="breaking" data-can={now.can}>
+    <section
+      id={SECTION_ID}
+      tabIndex={-1}
+      onFocusIn={() => {
+        focused.current = document.activeElement;
+      }}
+      class="breaking"
+      aria-label={title}
+      data-testid="breaking"
+      data-can={now.can}
+    >
       <h3>
         {title}
         <span class="quiet number">
@@ -56,7 +81,8 @@ function ActionButton({ name, text, title, press, open }: ActionButtonProps) {
       class="act"
       data-testid={name}
       title={title}
-      disabled={busy.value}
+      // A disabled button would lose the focus.
+      aria-disabled={busy.value}
       {...(open === undefined ? {} : { "aria-expanded": open })}
       onClick={press}
     >
@@ -158,8 +184,8 @@ export function PeerFaultControls({ peers, model }: { peers: number[]; model: Ru
         <ActionButton
           name={one ? "isolate" : "partition"}
           text={one ? "Isolate" : "Partition from the rest"}
-          title={`Drop all messages between ${who} and the others`}
-          press={() => void applyFaults({ partition: { groups: [selector] } })}
+          title={`Drop all messages between ${who} and the others (i)`}
+          press={() => void isolate(model, peers)}
         />
         {partitionAt(model.run.plan, model.now) && (
           <ActionButton
@@ -244,7 +270,7 @@ function PeerActionForm({ form, numbers, examples, close }: PeerActionProps) {
   );
 }
 
-export function LinkFaultControls({ link }: { link: [number, number] }) {
+export function LinkFaultControls({ link, model }: { link: [number, number]; model: RunModel }) {
   const [form, setForm] = useState(false);
   const [both, setBoth] = useState(true);
   const [from, to] = link;
@@ -278,8 +304,8 @@ export function LinkFaultControls({ link }: { link: [number, number] }) {
         <ActionButton
           name="mend"
           text="Reset link"
-          title="Reset this link's delay and loss to the network defaults"
-          press={() => void applyFaults(...linkFaults(link, null, both))}
+          title="End this link's cut, delay and loss"
+          press={() => void resetLink(model, link, both)}
         />
         <ActionButton
           name="heal"

@@ -42,7 +42,7 @@ export function LinkPanel({ model, link }: { model: RunModel; link: [number, num
         <LinkLatency times={times?.back ?? null} from={to} to={from} />
         <LinkReason model={model} from={to} to={from} />
       </Direction>
-      <LinkFaultControls link={link} />
+      <LinkFaultControls link={link} model={model} />
       <RecentEvents model={model} peer={from} other={to} />
     </div>
   );

@@ -1,7 +1,7 @@
 // Fetches a simulated peer's state at the cursor, and keeps the previous state while loading.
 
 import { useEffect, useState } from "preact/hooks";
-import { LabError } from "../api/client";
+import { sentenceOf } from "../api/client";
 import { type PeerState, recording } from "../api/recording";
 import type { CursorRow } from "../api/types";
 
@@ -52,7 +52,7 @@ export function usePeerState(run: string, peer: number, at: CursorRow | null): P
         if (!stop.signal.aborted) setKnown({ state, error: null, isLoading: false });
       } catch (error) {
         if (stop.signal.aborted) return;
-        const why = error instanceof LabError ? error.sentence : String(error);
+        const why = sentenceOf(error);
         setKnown({ state: null, error: why, isLoading: false });
       }
     };

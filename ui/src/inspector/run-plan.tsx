@@ -6,9 +6,10 @@ import type { Run } from "../api/types";
 import { withHostNames } from "../model/hosts";
 import { partitionAt } from "../model/partition";
 import { cursor, seek, seekEvent } from "../state/cursor";
-import { branchOpen, faultMode, planFaults, saveOpen } from "../state/faults";
+import { faultMode, planFaults } from "../state/faults";
 import { openModel, watchRun } from "../state/open-run";
 import { format, runRoute, updateRoute } from "../state/route";
+import { showDialog } from "../state/session";
 import { describeFault } from "../text/faults";
 import { exact, span } from "../text/format";
 import { Heal } from "./fault-controls";
@@ -85,9 +86,7 @@ export function Faults({ run, now }: { run: Run; now: number }) {
             class="plain"
             data-testid="save-open-dialog"
             title="Save a file that reproduces this run"
-            onClick={() => {
-              saveOpen.value = true;
-            }}
+            onClick={() => showDialog("save")}
           >
             Save as experiment…
           </button>
@@ -115,9 +114,7 @@ export function Faults({ run, now }: { run: Run; now: number }) {
           class="act"
           data-testid="branch-here"
           title="Start a new run that replays this one up to the cursor"
-          onClick={() => {
-            branchOpen.value = true;
-          }}
+          onClick={() => showDialog("branch")}
         >
           Branch at {span(cursor.value?.t ?? 0)}…
         </button>

@@ -1,7 +1,7 @@
 // The current selection, taken from the URL or the lasso.
 
 import { route, updateRoute } from "../state/route";
-import { lassoed, setLasso } from "../state/selection";
+import { lassoed, setLasso } from "../state/session";
 
 export type Selected =
   | { kind: "event"; event: string }

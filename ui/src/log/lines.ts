@@ -1,7 +1,7 @@
 // Loads the log view's lines by merging live events with the lab's query results.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { LabError, lab } from "../api/client";
+import { lab, sentenceOf } from "../api/client";
 import type { LogLine } from "../api/types";
 import { type Entry, isGap, matches } from "../model/log-buffer";
 import type { RunModel } from "../model/run";
@@ -55,7 +55,7 @@ export function useLines(model: RunModel, filter: Filter): Lines {
         }));
         setError(null);
       } catch (why) {
-        if (!stop.signal.aborted) setError(why instanceof LabError ? why.sentence : String(why));
+        if (!stop.signal.aborted) setError(sentenceOf(why));
       }
     };
     setFound({ events: [], more: false });
@@ -92,7 +92,7 @@ export function useLines(model: RunModel, filter: Filter): Lines {
         }));
         setPrepended((n) => n + fresh.length);
       })
-      .catch((why: unknown) => setError(why instanceof LabError ? why.sentence : String(why)))
+      .catch((why: unknown) => setError(sentenceOf(why)))
       .finally(() => {
         busy.current = false;
       });

@@ -35,7 +35,11 @@ export function peerName(model: RunModel, peer: number, noun = "peer"): string {
 /** Replaces "peer 3" and "peers 1, 2" with hosts' names in the text of a fault or a violation. */
 export function withHostNames(model: RunModel | null, text: string): string {
   if (!model || !hasHosts(model)) return text;
-  const label = (peer: string) => model.peers.label(Number(peer));
+  return withNames(text, (peer) => model.peers.label(peer));
+}
+
+export function withNames(text: string, nameOf: (peer: number) => string | undefined): string {
+  const label = (peer: string) => nameOf(Number(peer)) ?? peer;
   const end = text.search(VERBATIM);
   const named = text.slice(0, end).replace(PEERS, (whole, one?: string, several?: string) => {
     const numbers = one ?? several ?? "";

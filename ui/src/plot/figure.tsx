@@ -4,7 +4,7 @@ import type { ComponentChildren, RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type Histogram, histogramCsv } from "./histogram";
 import { Bars } from "./histogram-chart";
-import { csv, type PlotData } from "./model";
+import { type Curve, csv, type PlotData } from "./model";
 import { Plot } from "./plot";
 import { download, fileName, raster, standalone } from "./save";
 import { inUnit } from "./units";
@@ -15,6 +15,8 @@ const ROWS_MAX = 60;
 interface FrameProps {
   id: string;
   title: string;
+  /** The curves that an export names in its legend. */
+  legend?: readonly Curve[];
   table: () => string;
   asTable: ComponentChildren;
   actions?: ComponentChildren;
@@ -34,19 +36,16 @@ function useWidth(): [RefObject<HTMLElement | null>, number] {
   return [host, width];
 }
 
-function FigureFrame({ id, title, table, asTable, actions, children }: FrameProps) {
+function FigureFrame({ id, title, legend = [], table, asTable, actions, children }: FrameProps) {
   const [host, width] = useWidth();
   const svgRef = useRef<SVGSVGElement>(null);
   const [open, setOpen] = useState(false);
-  const svg = () => (svgRef.current ? standalone(svgRef.current, title) : null);
   const saveSvg = () => {
-    const text = svg();
-    if (text) download(new Blob([text], { type: "image/svg+xml" }), fileName(title, "svg"));
+    if (svgRef.current) download(standalone(svgRef.current, title, legend), fileName(title, "svg"));
   };
   const savePng = async () => {
-    const text = svg();
-    const size = svgRef.current?.viewBox.baseVal;
-    if (text && size) download(await raster(text, size.width, size.height), fileName(title, "png"));
+    if (!svgRef.current) return;
+    download(await raster(standalone(svgRef.current, title, legend)), fileName(title, "png"));
   };
   const saveCsv = () => download(new Blob([table()], { type: "text/csv" }), fileName(title, "csv"));
   return (
@@ -105,6 +104,7 @@ export function PlotFigure({ id, data, height = 180, cursor, onPick, actions }: 
     <FigureFrame
       id={id}
       title={data.title}
+      legend={data.curves}
       table={() => csv(data)}
       asTable={<Table data={data} />}
       actions={actions}
@@ -184,6 +184,7 @@ function Table({ data }: { data: PlotData }) {
                   </td>
                 );
               })}
+              {data.warnings && <td class="lost">{data.warnings[i]}</td>}
             </tr>
           ),
         )}

@@ -26,6 +26,8 @@ export interface PlotData {
   /** Labels for the x values, if the axis is categorical. */
   xNames?: readonly string[];
   curves: readonly Curve[];
+  /** For each x value, what its measurements leave out, or "". */
+  warnings?: readonly string[];
   /** Draws a step function: each value holds until the next x, as for a rate over an interval. */
   steps?: boolean;
   logX?: boolean;
@@ -112,12 +114,14 @@ export function csv(of: PlotData): string {
     if (curve.band)
       head.push(named(`${curve.name} low`, of.unit), named(`${curve.name} high`, of.unit));
   }
+  if (of.warnings) head.push("warning");
   const rows = of.x.map((x, i) => {
     const row = [cell(of.xNames?.[i] ?? String(x))];
     for (const curve of of.curves) {
       row.push(String(curve.values[i] ?? ""));
       if (curve.band) row.push(...(curve.band[i] ?? ["", ""]).map(String));
     }
+    if (of.warnings) row.push(cell(of.warnings[i] ?? ""));
     return row.join(",");
   });
   return `${[head.join(","), ...rows].join("\r\n")}\r\n`;

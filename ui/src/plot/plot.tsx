@@ -84,6 +84,7 @@ export function Plot({ data, width, height, cursor = null, onPick, svgRef }: Pro
       {data.curves.map((curve) => (
         <CurvePath key={curve.id} curve={curve} data={data} x={x} y={y} />
       ))}
+      <Warnings data={data} x={x} frame={frame} />
       {cursor !== null && cursor >= (x.domain()[0] ?? 0) && cursor <= (x.domain()[1] ?? 0) && (
         <line
           data-screen
@@ -106,6 +107,23 @@ export function summary(data: PlotData): string {
     return `${curve.name} ${value == null ? "no data" : inUnit(value, data.unit)}`;
   });
   return `${data.title}; final values: ${last.slice(0, 6).join(", ")}`;
+}
+
+/** Marks the x values that have a warning, with its text along the mark. */
+function Warnings({ data, x, frame }: { data: PlotData; x: Scale; frame: Frame }) {
+  return data.warnings?.map((text, i) => {
+    if (!text) return null;
+    const left = x(data.x[i] ?? 0);
+    const side = left > frame.left + frame.width / 2 ? 12 : -4;
+    return (
+      <g key={i} data-warning transform={`translate(${left} ${frame.top}) rotate(90)`}>
+        <line x2={frame.height} stroke="var(--low)" stroke-dasharray="2 3" />
+        <text x="4" y={side} fill="var(--low)" font-size="11">
+          {text}
+        </text>
+      </g>
+    );
+  });
 }
 
 function CurvePath({ curve, data, x, y }: { curve: Curve; data: PlotData; x: Scale; y: Scale }) {

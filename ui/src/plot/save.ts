@@ -1,5 +1,7 @@
 // Exports plots as SVG and PNG files.
 
+import type { Curve } from "./model";
+
 /** Exports are meant for print, so they always use the light theme's colours. */
 const LIGHT: Record<string, string> = {
   paper: "#fbfaf7",
@@ -16,42 +18,54 @@ const LIGHT: Record<string, string> = {
 
 const FONT = "system-ui, -apple-system, 'Segoe UI', 'Noto Sans', sans-serif";
 
-/** Serializes a plot as a standalone SVG that needs no style sheet. */
-export function standalone(svgRef: SVGSVGElement, title: string): string {
-  const copy = svgRef.cloneNode(true) as SVGSVGElement;
-  const { width, height } = svgRef.viewBox.baseVal;
-  copy.setAttribute("xmlns", "http://www.w3.org/2000/svg");
-  copy.setAttribute("width", String(width));
-  copy.setAttribute("height", String(height));
-  copy.setAttribute("font-family", FONT);
-  copy.setAttribute("font-size", "11");
-  for (const name of ["class", "style", "tabindex", "data-testid"]) copy.removeAttribute(name);
-  copy.querySelectorAll("[data-screen]").forEach((part) => {
-    part.remove();
-  });
-  const paper = document.createElementNS("http://www.w3.org/2000/svg", "rect");
-  paper.setAttribute("width", String(width));
-  paper.setAttribute("height", String(height));
-  paper.setAttribute("fill", "#ffffff");
-  copy.prepend(paper);
-  const name = document.createElementNS("http://www.w3.org/2000/svg", "title");
-  name.textContent = title;
-  copy.prepend(name);
-  const text = new XMLSerializer().serializeToString(copy);
-  return text.replace(/var\(--([a-z-]+)\)/g, (whole, token: string) => LIGHT[token] ?? whole);
+const TITLE_HEIGHT = 28;
+const LEGEND_ROW_HEIGHT = 16;
+
+function element(name: string, attributes: Record<string, string | number>, text = ""): Element {
+  const made = document.createElementNS("http://www.w3.org/2000/svg", name);
+  for (const [key, value] of Object.entries(attributes)) made.setAttribute(key, String(value));
+  made.textContent = text;
+  return made;
+}
+
+/** Returns a plot with its title and legend, as an SVG file that needs no style sheet. */
+export function standalone(plot: SVGSVGElement, title: string, legend: readonly Curve[]): Blob {
+  const { width, height: plotHeight } = plot.viewBox.baseVal;
+  const height = TITLE_HEIGHT + plotHeight + LEGEND_ROW_HEIGHT * legend.length + 8;
+  const viewBox = `0 0 ${width} ${height}`;
+  const svg = element("svg", { width, height, viewBox, "font-family": FONT, "font-size": 11 });
+  const drawing = element("g", { transform: `translate(0 ${TITLE_HEIGHT})` });
+  drawing.append(...plot.cloneNode(true).childNodes);
+  for (const part of drawing.querySelectorAll("[data-screen]")) part.remove();
+  svg.append(
+    element("title", {}, title),
+    element("rect", { width, height, fill: "#ffffff" }),
+    element("text", { x: 12, y: 20, "font-size": 14, "font-weight": 600 }, title),
+    drawing,
+  );
+  for (const [row, { name, color, dash }] of legend.entries()) {
+    const y = TITLE_HEIGHT + plotHeight + LEGEND_ROW_HEIGHT * (row + 0.5);
+    const stroke = { stroke: color, "stroke-width": 2, "stroke-dasharray": dash ?? "none" };
+    svg.append(element("line", { x1: 12, x2: 30, y1: y, y2: y, ...stroke }));
+    svg.append(element("text", { x: 36, y: y + 4 }, name));
+  }
+  const text = new XMLSerializer()
+    .serializeToString(svg)
+    .replace(/var\(--([a-z-]+)\)/g, (whole, token: string) => LIGHT[token] ?? whole);
+  return new Blob([text], { type: "image/svg+xml" });
 }
 
 /** Renders an SVG to a PNG at twice its size. */
-export async function raster(svg: string, width: number, height: number): Promise<Blob> {
-  const address = URL.createObjectURL(new Blob([svg], { type: "image/svg+xml" }));
+export async function raster(svg: Blob): Promise<Blob> {
+  const address = URL.createObjectURL(svg);
   try {
     const image = new Image();
     image.src = address;
     await image.decode();
-    const canvas = new OffscreenCanvas(width * 2, height * 2);
+    const canvas = new OffscreenCanvas(image.width * 2, image.height * 2);
     const context = canvas.getContext("2d");
     if (!context) throw new Error("this browser does not support 2D canvas");
-    context.drawImage(image, 0, 0, width * 2, height * 2);
+    context.drawImage(image, 0, 0, canvas.width, canvas.height);
     return await canvas.convertToBlob({ type: "image/png" });
   } finally {
     URL.revokeObjectURL(address);

@@ -2,12 +2,16 @@
 
 import { useEffect, useRef } from "preact/hooks";
 import type { Experiment, Mode } from "../api/types";
+import { FixButtons } from "../jobs/fix-buttons";
+import { route } from "../state/route";
 import {
   check,
   checking,
   errors,
   experiment,
   mode,
+  modifiedValues,
+  parameters,
   ready,
   set,
   settingErrors,
@@ -15,10 +19,9 @@ import {
   speed,
   start,
   starting,
-  values,
 } from "../state/run-form";
 import { errorSentence } from "../text/sentences";
-import { Field } from "./field";
+import { Field, parameterLabel } from "./field";
 import { JobButtons } from "./jobs";
 import { SPEEDS } from "./speeds";
 import { TryFaults } from "./try-faults";
@@ -41,7 +44,7 @@ export function Form() {
       }}
     >
       <div class="form-fields">
-        {of.parameters.map((param) => (
+        {parameters.value.map((param) => (
           <Field key={`${of.name}/${param.name}`} param={param} />
         ))}
         <More />
@@ -49,7 +52,12 @@ export function Form() {
       <div class="form-run">
         <HowToRun of={of} />
         <RunButton />
-        {of.compose && <TryFaults of={of} values={values.value} look="act" />}
+        {of.compose && <TryFaults of={of} values={modifiedValues.value} look="act" />}
+        {of.failure && (
+          <div class="acts">
+            <FixButtons of={of} values={modifiedValues.value} />
+          </div>
+        )}
         {mode.value === "sim" && <JobButtons />}
       </div>
     </form>
@@ -105,7 +113,7 @@ function More() {
       </div>
       <Setting
         name="time_limit_s"
-        label="time limit, seconds"
+        label="time limit, s"
         value={now.time_limit_s}
         onInput={(v) => set("time_limit_s", v)}
       />
@@ -179,18 +187,35 @@ function Setting({ name, label, value, onInput }: SettingProps) {
   );
 }
 
-/** Form fields that are not experiment parameters but display their own errors. */
-const SETTINGS = ["seed", "time_limit_s", "peers_per_process"];
+/** Returns the labels of the fields that show their own errors, by the fields' names. */
+function fieldLabels(): Map<string, string> {
+  const labels = new Map(parameters.value.map(({ name }) => [name, parameterLabel(name)]));
+  labels.set("seed", "seed").set("time_limit_s", "time limit");
+  if (mode.value === "processes") labels.set("peers_per_process", "peers per process");
+  return labels;
+}
+
+/** Focuses a field, which may be scrolled out of view or folded away. */
+function reveal(name: string): void {
+  const field = document.getElementById(`param-${name}`) ?? document.getElementById(name);
+  field?.closest("details")?.setAttribute("open", "");
+  field?.focus();
+}
 
 function RunButton() {
   const button = useRef<HTMLButtonElement>(null);
   const name = experiment.value?.name;
-  // Focus the Run button if nothing else has focus, so that Enter starts the run.
+  const at = route.value;
+  const openRun = at.at === "run" ? at.run : null;
+  // Before a run, the button takes a free focus, so that Enter starts it. In a run, Space plays and pauses.
   useEffect(() => {
-    if (document.activeElement === document.body && check.value?.ok) button.current?.focus();
-  }, [name, check.value]);
-  const fields = [...SETTINGS, ...(experiment.value?.parameters.map((p) => p.name) ?? [])];
-  const general = errors.value.filter((e) => e.field === null || !fields.includes(e.field));
+    if (at.at !== "bench") button.current?.blur();
+    else if (document.activeElement === document.body && check.value?.ok) button.current?.focus();
+  }, [name, check.value, openRun]);
+  const labels = fieldLabels();
+  const general = errors.value.filter((e) => e.field === null || !labels.has(e.field));
+  const wrong = [...Object.keys(settingErrors.value), ...errors.value.map((e) => e.field)];
+  const [wrongField, wrongLabel] = [...labels].find(([field]) => wrong.includes(field)) ?? [];
   return (
     <>
       {check.value?.warnings
@@ -206,6 +231,16 @@ function RunButton() {
           {errorSentence(error)}
         </p>
       ))}
+      {wrongField && (
+        <button
+          type="button"
+          class="plain lost"
+          data-testid="to-error"
+          onClick={() => reveal(wrongField)}
+        >
+          Correct “{wrongLabel}” to run
+        </button>
+      )}
       <button
         ref={button}
         type="submit"

@@ -1,6 +1,7 @@
-// The list of explorations and sweeps above the runs. Each entry links to its results.
+// The list of jobs above the runs. Each entry links to its results.
 
-import { analysis, type JobSummary } from "../api/analysis";
+import { type JobSummary, jobs } from "../api/jobs";
+import { jobStatus, jobTitle } from "../jobs/text";
 import { usePolled } from "../state/polled";
 import { go, route } from "../state/route";
 
@@ -11,13 +12,13 @@ const SHOWN = 6;
 export function JobList() {
   const { value } = usePolled(
     "jobs",
-    () => analysis.jobs(),
+    () => jobs.list(),
     POLL_INTERVAL_MS,
     () => false,
   );
   if (!value || value.length === 0) return null;
   return (
-    <ul class="gallery jobs" aria-label="Explorations and sweeps" data-testid="jobs">
+    <ul class="gallery jobs" aria-label="Jobs" data-testid="jobs">
       {value.slice(0, SHOWN).map((job) => (
         <li key={job.job}>
           <Entry job={job} />
@@ -29,20 +30,19 @@ export function JobList() {
 
 function Entry({ job }: { job: JobSummary }) {
   const at = route.value;
-  const here = at.at === job.kind && at.job === job.job;
+  const here = at.at === "job" && at.job === job.job;
   return (
     <button
       type="button"
       class="entry"
       aria-current={here}
       data-testid={`job-${job.job}`}
-      onClick={() => go({ at: job.kind, job: job.job })}
+      onClick={() => go({ at: "job", kind: job.kind, job: job.job })}
     >
       <span class="entry-title">
-        <i class={`dot ${job.state}`} /> {job.kind === "sweep" ? "Sweep" : "Exploration"} of{" "}
-        {job.experiment}
+        <i class={`dot ${job.verdict === "failed" ? "failed" : job.state}`} /> {jobTitle(job)}
       </span>
-      <span class="quiet">{job.state}</span>
+      <span class="quiet">{jobStatus(job)}</span>
     </button>
   );
 }

@@ -2,11 +2,21 @@
 
 import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
-import { analysis } from "../api/analysis";
-import { LabError } from "../api/client";
+import type { JobRequest } from "../api/jobs";
+import type { Value } from "../api/types";
 import { Dialog } from "../frame/dialog";
-import { go } from "../state/route";
-import { experiment, isModified, mode, ready, settings, values } from "../state/run-form";
+import { startJob } from "../jobs/start";
+import {
+  experiment,
+  isModified,
+  mode,
+  modifiedValues,
+  parameters,
+  ready,
+  settings,
+  values,
+} from "../state/run-form";
+import { parseDuration } from "../text/faults";
 import { plural } from "../text/format";
 import { parameterLabel } from "./field";
 import { listedPoints, seedRange } from "./ranges";
@@ -72,9 +82,10 @@ interface FieldProps {
   value: string;
   set: (value: string) => void;
   problem: string | null;
+  placeholder?: string;
 }
 
-function TextField({ name, label, value, set, problem }: FieldProps) {
+function TextField({ name, label, value, set, problem, placeholder }: FieldProps) {
   return (
     <label class="field">
       {label}
@@ -85,6 +96,7 @@ function TextField({ name, label, value, set, problem }: FieldProps) {
         spellcheck={false}
         data-testid={name}
         aria-invalid={problem !== null}
+        placeholder={placeholder}
         value={value}
         onInput={(event) => set(event.currentTarget.value)}
       />
@@ -101,60 +113,70 @@ function JobError({ why }: { why: string | null }) {
   );
 }
 
-const sentence = (error: unknown) => (error instanceof LabError ? error.sentence : String(error));
+/** Starts a job on the form's experiment, with the form's time limit and changed values. */
+async function begin(
+  kind: Job,
+  options: Omit<JobRequest, "experiment">,
+  refuse: (why: string) => void,
+): Promise<void> {
+  const job = await startJob(
+    kind,
+    {
+      ...options,
+      experiment: experiment.peek()?.name ?? "",
+      values: { ...modifiedValues.peek(), ...options.values },
+      time_limit_s: Number(settings.peek().time_limit_s) || null,
+    },
+    refuse,
+  );
+  if (job) open.value = null;
+}
 
 function Explore({ close }: { close: () => void }) {
-  const [seeds, setSeeds] = useState("1..100");
-  const [limit, setLimit] = useState(settings.peek().time_limit_s);
-  const [declined, setDeclined] = useState<Record<string, boolean>>({});
-  const suggested = Object.entries(experiment.value?.explore ?? {}).filter(
-    ([name, value]) => !isModified(name) && String(value) !== String(values.value[name]),
+  const [seeds, setSeeds] = useState("");
+  const [budget, setBudget] = useState("");
+  /** The form's values that the user keeps, although the experiment has others for a search. */
+  const [kept, setKept] = useState<Record<string, Value>>({});
+  const suggested = Object.entries(experiment.value?.explored ?? {}).filter(
+    ([name, tried]) => !isModified(name) && String(tried) !== String(values.value[name]),
   );
+  const toggle = (name: string) => {
+    const { [name]: was, ...others } = kept;
+    setKept(was === undefined ? { ...others, [name]: values.value[name] ?? "" } : others);
+  };
   const [refused, setRefused] = useState<string | null>(null);
-  const range = seedRange(seeds);
+  const range = seeds.trim() ? seedRange(seeds) : { seeds: null, count: null };
+  const seconds = budget.trim() ? (parseDuration(budget) ?? 0) : null;
+  const budgetProblem =
+    seconds === null || seconds > 0 ? null : "time budget: expected a duration, such as 30s or 5m";
   const submit = async (event: Event) => {
     event.preventDefault();
     if ("problem" in range) return setRefused(range.problem);
-    const seconds = Number(limit);
-    if (limit.trim() && !(seconds > 0))
-      return setRefused("time limit: enter a positive number of seconds, or leave it empty");
-    const accepted = suggested.filter(([name]) => !declined[name]);
-    try {
-      const job = await analysis.explore({
-        ...{
-          experiment: experiment.value?.name ?? "",
-          values: { ...values.value, ...Object.fromEntries(accepted) },
-          seeds: range.seeds,
-        },
-        ...(limit.trim() ? { time_limit_s: seconds } : {}),
-      });
-      close();
-      go({ at: "explore", job });
-    } catch (error) {
-      setRefused(sentence(error));
-    }
+    if (budgetProblem) return setRefused(budgetProblem);
+    const options = { values: kept, seeds: range.seeds, time_budget_s: seconds };
+    await begin("explore", options, setRefused);
   };
   return (
     <form noValidate onSubmit={(event) => void submit(event)}>
       <p class="quiet">
-        Simulates the experiment once per seed with the parameters in the form. The first run that
-        fails or violates a property is shrunk and saved, and you can open it at the failure.
+        Searches as <code>rumormill explore</code> does, with the parameters in the form. The first
+        run that fails or violates a property is shrunk and saved, and you can open it.
       </p>
       {suggested.length > 0 && (
         <fieldset class="search-values" data-testid="search-values">
           <legend>
             The experiment has its own values for a search. Untick one to keep the form's.
           </legend>
-          {suggested.map(([name, value]) => (
+          {suggested.map(([name, tried]) => (
             <label key={name}>
               <input
                 type="checkbox"
                 data-testid={`search-value-${name}`}
-                checked={!declined[name]}
-                onChange={() => setDeclined({ ...declined, [name]: !declined[name] })}
+                checked={!(name in kept)}
+                onChange={() => toggle(name)}
               />
               <span>
-                {parameterLabel(name)} <strong>{String(value)}</strong>{" "}
+                {parameterLabel(name)} <strong>{tried.join(", ")}</strong>{" "}
                 <span class="quiet">instead of {String(values.value[name])}</span>
               </span>
             </label>
@@ -163,17 +185,19 @@ function Explore({ close }: { close: () => void }) {
       )}
       <TextField
         name="explore-seeds"
+        placeholder="automatic, or such as 1..100"
         label="seeds"
         value={seeds}
         set={setSeeds}
         problem={"problem" in range ? range.problem : null}
       />
       <TextField
-        name="explore-limit"
-        label="time limit per run, seconds"
-        value={limit}
-        set={setLimit}
-        problem={null}
+        name="explore-budget"
+        label="time budget"
+        placeholder="none, or such as 5m"
+        value={budget}
+        set={setBudget}
+        problem={budgetProblem}
       />
       <JobError why={refused} />
       <div class="dialog-buttons">
@@ -181,7 +205,9 @@ function Explore({ close }: { close: () => void }) {
           Cancel
         </button>
         <button type="submit" class="primary" data-testid="explore-start">
-          {"problem" in range ? "Explore" : `Explore ${plural(range.count, "seed")}`}
+          {"problem" in range || !range.count
+            ? "Explore"
+            : `Explore ${plural(range.count, "seed")}`}
         </button>
       </div>
     </form>
@@ -189,7 +215,7 @@ function Explore({ close }: { close: () => void }) {
 }
 
 function SweepForm({ close }: { close: () => void }) {
-  const params = experiment.value?.parameters ?? [];
+  const params = parameters.value;
   const [name, setName] = useState(params[0]?.name ?? "");
   const [points, setPoints] = useState("10, 20, 50, 100");
   const [seeds, setSeeds] = useState("1..5");
@@ -201,16 +227,8 @@ function SweepForm({ close }: { close: () => void }) {
   const submit = async (event: Event) => {
     event.preventDefault();
     if ("problem" in list || "problem" in range) return setRefused(problem);
-    try {
-      const job = await analysis.sweep({
-        ...{ experiment: experiment.value?.name ?? "", values: values.value, parameter: name },
-        ...{ points: list.points, seeds: range.seeds, as: mode.value },
-      });
-      close();
-      go({ at: "sweep", job });
-    } catch (error) {
-      setRefused(sentence(error));
-    }
+    const options = { parameter: name, points: list.points, seeds: range.seeds, as: mode.value };
+    await begin("sweep", { values: {}, ...options }, setRefused);
   };
   const runs = "problem" in list || "problem" in range ? null : list.points.length * range.count;
   return (

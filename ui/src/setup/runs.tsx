@@ -2,7 +2,7 @@
 
 import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
-import { LabError, lab } from "../api/client";
+import { lab, sentenceOf } from "../api/client";
 import type { Run } from "../api/types";
 import { RUNS_MAX } from "../compare/run-styles";
 import { isMaelstrom } from "../model/maelstrom";
@@ -104,7 +104,7 @@ function Row({ run, refused }: { run: Run; refused: (why: string | null) => void
         go({ at: "bench", experiment: null });
       }
     } catch (error) {
-      refused(error instanceof LabError ? error.sentence : String(error));
+      refused(sentenceOf(error));
     }
     await loadRuns();
   };

@@ -1,14 +1,7 @@
-// The button that starts the search of a Compose file, whose result is a table of faults.
+// The button that starts the search of a Compose file, which begins with a table of faults.
 
-import { useState } from "preact/hooks";
-import { analysis } from "../api/analysis";
-import { LabError } from "../api/client";
 import type { Experiment, Value } from "../api/types";
-import { showError } from "../frame/toast";
-import { go } from "../state/route";
-
-/** Only a few, because the table appears when the search has ended. */
-const SEEDS: [number, number] = [1, 3];
+import { startJob } from "../jobs/start";
 
 interface Props {
   of: Experiment;
@@ -16,30 +9,17 @@ interface Props {
   look: "primary" | "act";
 }
 
-export function TryFaults({ of, values, look }: Props) {
-  const [isStarting, setStarting] = useState(false);
-  const start = async () => {
-    setStarting(true);
-    try {
-      // After a replay, the form has that row's fault.
-      const all = { ...values, table: true, fault: "" };
-      const job = await analysis.explore({ experiment: of.name, values: all, seeds: SEEDS });
-      go({ at: "explore", job });
-    } catch (error) {
-      showError(error instanceof LabError ? error.sentence : String(error));
-    } finally {
-      setStarting(false);
-    }
-  };
+export function TryFaults({ of, values = {}, look }: Props) {
+  // After a replay, the form has that row's fault.
+  const { fault: _fault, table: _table, ...others } = values;
   return (
     <button
       type="button"
       class={look}
       data-testid="try-faults"
-      disabled={isStarting}
-      onClick={() => void start()}
+      onClick={() => void startJob("explore", { experiment: of.name, values: others })}
     >
-      {isStarting ? "Starting the services…" : "Try each fault"}
+      Try each fault
     </button>
   );
 }

@@ -2,9 +2,10 @@
 
 import { Fragment } from "preact";
 import type { Experiment } from "../api/types";
+import { isStartingJob } from "../jobs/start";
 import { experiments } from "../state/gallery";
 import { WAYS_IN } from "../ways-in";
-import { BUG, canFindBug, findBug, isStarting } from "./find-bug";
+import { BUG, canFindBug, findBug } from "./find-bug";
 import { TryFaults } from "./try-faults";
 
 export function Welcome() {
@@ -58,7 +59,7 @@ function FindBug({ look }: { look: "primary" | "act" }) {
         type="button"
         class={look}
         data-testid="find-a-bug"
-        disabled={isStarting.value}
+        disabled={isStartingJob.value}
         onClick={() => void findBug()}
       >
         Find a bug in Raft

@@ -1,7 +1,7 @@
 // Loads the data for the visible range. Prefetches a margin so that panning does not wait, aborts obsolete requests,
 // and keeps the old data until the new data arrives.
 
-import { LabError } from "../api/client";
+import { sentenceOf } from "../api/client";
 import { type SpacetimeQuery, trace } from "../api/trace";
 import type { Span } from "./geometry";
 import { type Scene, sceneOf } from "./scene";
@@ -87,7 +87,7 @@ export class SceneLoader {
     } catch (error) {
       if (flight.signal.aborted) return;
       this.requested = null;
-      this.listener.failed(error instanceof LabError ? error.sentence : String(error));
+      this.listener.failed(sentenceOf(error));
     } finally {
       if (this.inFlight === flight) this.listener.busy(false);
     }

@@ -1,7 +1,7 @@
 // Loads the causal past and future of the selected event and of the hovered event.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { LabError } from "../api/client";
+import { sentenceOf } from "../api/client";
 import { recording } from "../api/recording";
 import type { LogLine, Run } from "../api/types";
 import { type Cones, conesOf, unknownFrontier } from "./cones";
@@ -49,7 +49,7 @@ export function useCones(
           rerender((n) => n + 1);
         })
         .catch((why: unknown) => {
-          if (!stop.signal.aborted) setError(why instanceof LabError ? why.sentence : String(why));
+          if (!stop.signal.aborted) setError(sentenceOf(why));
         });
     }, wait_ms);
     return () => {

@@ -1,7 +1,7 @@
 // The lab's lists of experiments and runs.
 
 import { signal } from "@preact/signals";
-import { LabError, lab } from "../api/client";
+import { lab, sentenceOf } from "../api/client";
 import type { Experiment, Run } from "../api/types";
 
 const RUNS_EVERY_MS = 2000;
@@ -13,16 +13,12 @@ export const runs = signal<Run[] | null>(null);
 /** The error, if the lab is unreachable. */
 export const labError = signal<string | null>(null);
 
-function sentence(error: unknown): string {
-  return error instanceof LabError ? error.sentence : String(error);
-}
-
 export async function loadExperiments(): Promise<void> {
   try {
     experiments.value = await lab.experiments();
     labError.value = null;
   } catch (error) {
-    labError.value = sentence(error);
+    labError.value = sentenceOf(error);
   }
 }
 
@@ -31,7 +27,7 @@ export async function loadRuns(): Promise<void> {
     runs.value = await lab.runs();
     labError.value = null;
   } catch (error) {
-    labError.value = sentence(error);
+    labError.value = sentenceOf(error);
   }
 }
 

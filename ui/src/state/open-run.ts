@@ -1,7 +1,7 @@
 // The open run: manages its connection to the lab and notifies components of updates.
 
 import { batch, signal } from "@preact/signals";
-import { LabError, lab } from "../api/client";
+import { LabError, lab, sentenceOf } from "../api/client";
 import { type ConnectionState, LiveConnection } from "../api/live";
 import type { ClientMessage } from "../api/types";
 import { showError } from "../frame/toast";
@@ -81,7 +81,7 @@ export async function refreshRun(): Promise<void> {
 function openErrorText(id: string, error: unknown): string {
   if (error instanceof LabError && error.status === 404)
     return `The lab has no run ${id}. It may have been deleted, or belong to an earlier lab. Open another from the Runs tab.`;
-  return error instanceof LabError ? error.sentence : String(error);
+  return sentenceOf(error);
 }
 
 function listenTo(opened: RunModel): void {

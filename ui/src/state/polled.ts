@@ -1,7 +1,7 @@
 // A hook that polls the lab while a component is mounted.
 
 import { useEffect, useState } from "preact/hooks";
-import { LabError } from "../api/client";
+import { LabError, sentenceOf } from "../api/client";
 
 /** The latest value and the latest error. */
 export interface Polled<T> {
@@ -31,7 +31,7 @@ export function usePolled<T>(
         if (isFinal(value)) return;
       } catch (error) {
         if (stop.signal.aborted) return;
-        const why = error instanceof LabError ? error.sentence : String(error);
+        const why = sentenceOf(error);
         setKnown((before) => ({ value: before.value, error: why }));
         // Retrying cannot fix a 4xx error, but an unreachable lab may come back.
         if (error instanceof LabError && error.status >= 400 && error.status < 500) return;

@@ -59,6 +59,11 @@ isNarrow.addEventListener("change", ({ matches }) => {
 
 export const leftTab = signal<"experiments" | "runs" | "services">("experiments");
 
+/** Opens the inspector where it starts collapsed, because the user has picked something to inspect. */
+export function revealInspector(): void {
+  if (narrow.peek()) rightFolded.value = false;
+}
+
 /** Switches between the light and dark themes and saves the choice. */
 export function toggleTheme(): void {
   own.value = theme.peek() === "dark" ? "light" : "dark";

@@ -2,6 +2,7 @@
 // #/compare?runs=r1,r2, #/explore/j1, #/sweep/j2, #/store/127.0.0.1:40123, #/tracker/127.0.0.1:40231.
 
 import { computed, signal } from "@preact/signals";
+import { isJobKind, type JobKind } from "../api/jobs";
 
 export const VIEWS = [
   "graph",
@@ -49,8 +50,7 @@ export type Route =
       find: string | null;
     }
   | { at: "compare"; runs: string[] }
-  | { at: "explore"; job: string }
-  | { at: "sweep"; job: string }
+  | { at: "job"; kind: JobKind; job: string }
   /** A service, identified by host:port. */
   | { at: "store"; address: string }
   | { at: "tracker"; address: string };
@@ -87,7 +87,7 @@ export function parse(hash: string): Route {
     const runs = new URLSearchParams(search).get("runs") ?? "";
     return { at: "compare", runs: runs.split(",").filter(Boolean) };
   }
-  if ((head === "explore" || head === "sweep") && name) return { at: head, job: name };
+  if (head && isJobKind(head) && name) return { at: "job", kind: head, job: name };
   if ((head === "store" || head === "tracker") && name) return { at: head, address: name };
   return { at: "bench", experiment: head === "experiment" && name ? name : null };
 }
@@ -131,7 +131,7 @@ export function format(route: Route): string {
     return `#/compare?runs=${route.runs.map(encodeURIComponent).join(",")}`;
   if (route.at === "store" || route.at === "tracker")
     return `#/${route.at}/${encodeURIComponent(route.address).replaceAll("%3A", ":")}`;
-  if (route.at !== "run") return `#/${route.at}/${encodeURIComponent(route.job)}`;
+  if (route.at !== "run") return `#/${route.kind}/${encodeURIComponent(route.job)}`;
   const query = new URLSearchParams();
   if (route.peer !== null) query.set("peer", String(route.peer));
   if (route.link !== null) query.set("link", route.link.join("-"));

@@ -28,28 +28,50 @@ const INITIAL: Settings = {
   peers_per_process: "",
 };
 
+/** What the user has entered for one experiment. */
+interface Draft {
+  /** The parameters' values. A missing entry means the default. */
+  typed: Record<string, Value>;
+  settings: Partial<Settings>;
+  /** The error, if the lab has refused to start a run with these entries. */
+  refusal: LabError | null;
+}
+
+const EMPTY: Draft = { typed: {}, settings: {}, refusal: null };
+
 /** The name of the experiment whose form is open. */
 export const chosen = signal<string | null>(null);
-export const settings = signal<Settings>(INITIAL);
-/** The entered values by experiment and parameter. A missing entry means the default. */
-const typed = signal<Record<string, Record<string, Value>>>({});
+const drafts = signal<ReadonlyMap<string | null, Draft>>(new Map());
+const draft = computed(() => drafts.value.get(chosen.value) ?? EMPTY);
 export const check = signal<Check | null>(null);
 export const checking = signal(false);
 export const starting = signal(false);
-/** The error, if the lab refused to start the run. */
-export const refusal = signal<LabError | null>(null);
 
 export const experiment = computed<Experiment | null>(
   () => experiments.value?.find((e) => e.name === chosen.value) ?? null,
 );
 
+/** The parameters that the user can change. */
+export const parameters = computed(
+  () => experiment.value?.parameters.filter((param) => !param.is_fixed) ?? [],
+);
+
+/** The run options. A saved failure brings its own seed, which it needs in order to reproduce. */
+export const settings = computed<Settings>(() => ({
+  ...INITIAL,
+  seed: String(experiment.value?.seed ?? 1),
+  ...draft.value.settings,
+}));
+
 /** The value of every parameter, including defaults. */
-export const values = computed<Record<string, Value>>(() => {
-  const of = experiment.value;
-  if (!of) return {};
-  const entered = typed.value[of.name] ?? {};
-  return Object.fromEntries(of.parameters.map((p) => [p.name, entered[p.name] ?? p.default]));
-});
+export const values = computed<Record<string, Value>>(() =>
+  Object.fromEntries(parameters.value.map((p) => [p.name, draft.value.typed[p.name] ?? p.default])),
+);
+
+/** The values that differ from their defaults: what the command line would get with `--set`. */
+export const modifiedValues = computed<Record<string, Value>>(() =>
+  Object.fromEntries(Object.entries(values.value).filter(([name]) => isModified(name))),
+);
 
 /** The effective mode: the selected one if the experiment supports it. */
 export const mode = computed<Mode>(() => {
@@ -73,7 +95,8 @@ export const settingErrors = computed<Record<string, string>>(() => {
     errors["seed"] = "The seed must be an integer from 0 to 9,007,199,254,740,991.";
   if (time_limit_s.trim() && !(Number(time_limit_s) > 0))
     errors["time_limit_s"] = "The time limit must be a positive number of seconds, or empty.";
-  if (peers_per_process.trim() && !/^[1-9]\d{0,4}$/.test(peers_per_process.trim()))
+  const isShown = mode.value === "processes";
+  if (isShown && peers_per_process.trim() && !/^[1-9]\d{0,4}$/.test(peers_per_process.trim()))
     errors["peers_per_process"] =
       "Peers per process must be an integer from 1 to 99,999, or empty.";
   return errors;
@@ -82,13 +105,10 @@ export const settingErrors = computed<Record<string, string>>(() => {
 /** All form errors, from validation and from a refused start. */
 export const errors = computed<FieldError[]>(() => {
   const list = (check.value?.errors ?? []).map((e) => ({ ...e, field: fieldOf(e.field) }));
-  const no = refusal.value;
-  return no
-    ? [
-        ...list,
-        { field: fieldOf(no.field), message: no.sentence, line: no.line, column: no.column },
-      ]
-    : list;
+  const { refusal } = draft.value;
+  // A refusal of values that the check has found wrong would only repeat its error.
+  if (!refusal || list.length > 0) return list;
+  return [{ ...asFieldError(refusal), field: fieldOf(refusal.field) }];
 });
 
 /** Maps the lab's name for a field, which may contain hyphens, to the form's name. */
@@ -111,35 +131,27 @@ export function choose(name: string): void {
   go({ at: "bench", experiment: name });
 }
 
+/** Changes the draft of an experiment. A change also ends its refusal. */
+function update(name: string | null, change: Partial<Draft>): void {
+  const before = drafts.peek().get(name) ?? EMPTY;
+  drafts.value = new Map(drafts.peek()).set(name, { ...before, refusal: null, ...change });
+}
+
 export function setValue(name: string, value: Value): void {
-  const of = experiment.peek();
-  if (!of) return;
-  const entered = { ...typed.peek()[of.name], [name]: value };
-  batch(() => {
-    typed.value = { ...typed.peek(), [of.name]: entered };
-    refusal.value = null;
-  });
+  update(chosen.peek(), { typed: { ...draft.peek().typed, [name]: value } });
 }
 
 export function set<K extends keyof Settings>(key: K, value: Settings[K]): void {
-  batch(() => {
-    settings.value = { ...settings.peek(), [key]: value };
-    refusal.value = null;
-  });
+  update(chosen.peek(), { settings: { ...draft.peek().settings, [key]: value } });
 }
 
 export function isModified(name: string): boolean {
-  const entered = typed.value[chosen.value ?? ""]?.[name];
-  return (
-    entered !== undefined &&
-    entered !== experiment.value?.parameters.find((p) => p.name === name)?.default
-  );
+  return values.value[name] !== parameters.value.find((p) => p.name === name)?.default;
 }
 
 export function reset(name: string): void {
-  const of = chosen.peek() ?? "";
-  const { [name]: _, ...rest } = typed.peek()[of] ?? {};
-  typed.value = { ...typed.peek(), [of]: rest };
+  const { [name]: _, ...typed } = draft.peek().typed;
+  update(chosen.peek(), { typed });
 }
 
 /** Returns whether a run's values can be copied to a form. */
@@ -148,19 +160,13 @@ export function canAdopt(run: Run): boolean {
   return of != null && of.broken === null;
 }
 
-/** Fills the form with the values that a run or an exploration was started with. */
-export function adopt(run: Pick<Run, "experiment" | "values" | "mode" | "seed">): void {
-  const of = experiments.peek()?.find((e) => e.name === run.experiment);
-  if (!of) return;
-  const known = Object.entries(run.values ?? {}).filter(([name]) =>
-    of.parameters.some((p) => p.name === name),
-  );
+/** Fills the form with the values that a run was started with. */
+export function adopt(run: Run): void {
+  const mode: Mode = run.mode === "processes" ? "processes" : "sim";
   batch(() => {
-    chosen.value = of.name;
-    typed.value = { ...typed.peek(), [of.name]: Object.fromEntries(known) };
-    const requested: Mode = run.mode === "processes" ? "processes" : "sim";
-    settings.value = { ...settings.peek(), mode: requested, seed: String(run.seed ?? 1) };
-    refusal.value = null;
+    chosen.value = run.experiment;
+    const settings = { ...draft.peek().settings, mode, seed: String(run.seed ?? 1) };
+    update(run.experiment, { typed: run.values ?? {}, settings });
   });
 }
 
@@ -192,43 +198,30 @@ export async function startWithDefaults(of: Experiment): Promise<void> {
   if (starting.peek()) return;
   const as = of.modes.includes("sim") ? "sim" : "processes";
   const speed = as === "sim" ? defaultSpeed(of) : "1";
-  const defaults = Object.fromEntries(of.parameters.map((p) => [p.name, p.default]));
-  const requested = { experiment: of.name, values: defaults, seed: of.seed ?? 1, record: true };
-  if (!of.broken) await submit({ ...requested, as, speed });
-  if (of.broken || refusal.peek()) choose(of.name);
+  const requested = { experiment: of.name, values: {}, seed: of.seed ?? 1, record: true };
+  if (of.broken || !(await submit({ ...requested, as, speed }))) choose(of.name);
 }
 
-async function submit(requested: RunRequest): Promise<void> {
+/** Starts a run and opens it. Returns whether it has started. */
+async function submit(requested: RunRequest): Promise<boolean> {
   starting.value = true;
-  refusal.value = null;
+  update(requested.experiment, {});
   try {
-    const run = await lab.start(requested);
-    go(runRoute(run));
+    go(runRoute(await lab.start(requested)));
     void loadRuns();
+    return true;
   } catch (error) {
-    refusal.value = error instanceof LabError ? error : new LabError(0, String(error));
+    const refusal = error instanceof LabError ? error : new LabError(0, String(error));
+    update(requested.experiment, { refusal });
+    return false;
   } finally {
     starting.value = false;
   }
 }
 
-/** The experiment whose seed was last copied to the form. */
-let seeded: string | undefined;
-
-/** Copies an experiment's seed to the form, because a saved failure needs it to reproduce. */
-function adoptSeed(of: Experiment | undefined): void {
-  if (!of || of.name === seeded) return;
-  seeded = of.name;
-  if (of.seed != null) set("seed", String(of.seed));
-}
-
 function followRoute(): void {
   const at = route.value;
-  const all = experiments.value;
-  if (at.at === "bench" && at.experiment) {
-    chosen.value = at.experiment;
-    adoptSeed(all?.find((e) => e.name === at.experiment));
-  }
+  if (at.at === "bench" && at.experiment) chosen.value = at.experiment;
 }
 
 /** Validates the form's values with the lab shortly after each change. */

@@ -1,7 +1,7 @@
 // Loads the open run's timeline and polls it while the run is in progress.
 
 import { computed, effect, signal } from "@preact/signals";
-import { LabError } from "../api/client";
+import { sentenceOf } from "../api/client";
 import { type Mark, recording, type Timeline } from "../api/recording";
 import { openModel, refreshRun, watchRun } from "./open-run";
 
@@ -78,7 +78,7 @@ export function followTimeline(): void {
         timelineError.value = null;
       } catch (error) {
         if (stop.signal.aborted) return;
-        timelineError.value = error instanceof LabError ? error.sentence : String(error);
+        timelineError.value = sentenceOf(error);
       }
       if (isRunning) timer = setTimeout(() => void load(), POLL_INTERVAL_MS);
     };

@@ -1,7 +1,7 @@
 // Loads a run's statecharts at the cursor, and reloads them as it moves.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { LabError } from "../api/client";
+import { sentenceOf } from "../api/client";
 import { type Charts, trace } from "../api/trace";
 import type { RunModel } from "../model/run";
 import { cursor, seekTarget } from "../state/cursor";
@@ -47,7 +47,7 @@ export function useCharts(model: RunModel): ChartsAt {
         .then((charts) => setNow({ charts, error: null, t }))
         .catch((why: unknown) => {
           if (stop.signal.aborted) return;
-          const error = why instanceof LabError ? why.sentence : String(why);
+          const error = sentenceOf(why);
           setNow((before) => ({ ...before, error }));
         });
     };

@@ -1,6 +1,6 @@
 // Playback controls: play, step back and forward, speed and live.
 
-import { LabError, lab } from "../api/client";
+import { lab, sentenceOf } from "../api/client";
 import type { Run } from "../api/types";
 import { showError } from "../frame/toast";
 import { cursor, goLive, inPast, playing, step } from "../state/cursor";
@@ -85,9 +85,7 @@ function RunSpeed({ run }: { run: Run }) {
     lab
       .setSpeed(run.id, speed)
       .then(refreshRun)
-      .catch((error: unknown) =>
-        showError(error instanceof LabError ? error.sentence : String(error)),
-      );
+      .catch((error: unknown) => showError(sentenceOf(error)));
   return (
     <select
       data-testid="run-speed"

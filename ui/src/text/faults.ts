@@ -24,6 +24,7 @@ const UNITS: Record<string, number> = {
   ms: 1e-3,
   s: 1,
   "": 1,
+  m: 60,
   min: 60,
   h: 3600,
 };

@@ -37,14 +37,24 @@ export function followTour(): void {
   // Do not interrupt a user who followed a link to a run.
   const isOnGallery = route.peek().at === "bench";
   if (!off && isOnGallery && loadPreference(KEY) === null) tourStep.value = 0;
+  // The step survives a reload of this tab.
+  const stored = sessionStorage.getItem(KEY);
+  if (!off && stored !== null) tourStep.value = Number(stored);
   effect(() => {
-    const at = tourStep.value;
-    if (at === null) return;
-    const isLast = at + 1 === steps.value.length;
-    // Only the first step makes sense in the gallery.
-    const hasLeftRun = at > 0 && route.value.at === "bench";
-    if (hasLeftRun && isLast) endTour();
-    else if (hasLeftRun) tourStep.value = 0;
-    else if (steps.value[at]?.done()) tourStep.value = at + 1;
+    if (tourStep.value === null) sessionStorage.removeItem(KEY);
+    else sessionStorage.setItem(KEY, String(tourStep.value));
   });
+  effect(advance);
+}
+
+/** Moves past a completed step, or to the first step of the page to which the user has gone. */
+function advance(): void {
+  const [at, page] = [tourStep.value, route.value.at];
+  const step = steps.value[at ?? -1];
+  if (at === null || !step) return;
+  const firstOfPage = steps.value.findIndex((other) => other.page === page);
+  if (step.page === page) {
+    if (step.done?.()) tourStep.value = at + 1;
+  } else if (page === "bench" && step === steps.value.at(-1)) endTour();
+  else if (firstOfPage >= 0) tourStep.value = firstOfPage;
 }

@@ -4,19 +4,20 @@ import { computed } from "@preact/signals";
 import { canFindBug, findBug } from "../setup/find-bug";
 import { inPast } from "../state/cursor";
 import { experiments } from "../state/gallery";
-import { openModel } from "../state/open-run";
-import { route, updateRoute } from "../state/route";
+import { type Route, route, updateRoute } from "../state/route";
 import { startWithDefaults } from "../state/run-form";
 
 export interface Step {
   title: string;
   text: string;
+  /** The kind of page on which the step makes sense. */
+  page: Route["at"];
   /** Selectors of the anchor element. The first visible match is used. */
   at: readonly string[];
   /** The card's position relative to the anchor. "inside" is the anchor's upper right corner. */
   side: "right" | "left" | "above" | "inside";
-  /** Whether the step is complete. Called inside an effect. */
-  done: () => boolean;
+  /** Whether the step is complete, although its page is still open. Called inside an effect. */
+  done?: () => boolean;
   /** Completes the step for a user who presses Next. Without it, Next skips the step. */
   perform?: () => void;
   /** Whether the step ends by itself, and so has no Next. */
@@ -24,7 +25,6 @@ export interface Step {
 }
 
 const peerSelected = () => route.value.at === "run" && route.value.peer !== null;
-const isRunOpen = () => route.value.at === "run" && openModel.value !== null;
 
 function showsOtherThanFailure(): boolean {
   const at = route.value;
@@ -34,22 +34,23 @@ function showsOtherThanFailure(): boolean {
 const FIND_A_BUG: readonly Step[] = [
   {
     title: "Find a bug",
+    page: "bench",
     text: "Rumormill finds bugs by trying many seeds, each with different faults. Press Next to search Raft.",
     at: ['[data-testid="find-a-bug"]'],
     side: "right",
-    done: () => route.value.at === "explore" || isRunOpen(),
     perform: () => void findBug(),
   },
   {
     title: "Watch the search",
-    text: "Each mark is one seed. Rumormill shrinks the first run that fails to the faults that it needs. The tour continues when a run opens.",
-    at: [':has(> [data-testid="wall"])'],
+    page: "job",
+    text: "Rumormill tries seeds until one fails, and shrinks that run to the faults that it needs. The tour continues when the failure is opened.",
+    at: ['[data-testid="open-found"]', '[data-testid="job-progress"]'],
     side: "left",
-    done: isRunOpen,
     waits: true,
   },
   {
     title: "Read the failure",
+    page: "run",
     text: "The heading names the property that broke, and the diagram shows the messages that led there. Click a message to inspect it.",
     at: [".failure figure"],
     side: "left",
@@ -61,10 +62,10 @@ const FIND_A_BUG: readonly Step[] = [
 /** The first step in a lab without Raft, such as that of a user's own crate. */
 const START_A_RUN: Step = {
   title: "Run an experiment",
+  page: "bench",
   text: "Click an experiment to watch one run. To search it for bugs, choose Configure, then Explore seeds.",
   at: ['.card:has([data-testid^="experiment-"])'],
   side: "right",
-  done: isRunOpen,
   perform: () => {
     const first = experiments.peek()?.find((of) => !of.broken);
     if (first) void startWithDefaults(first);
@@ -74,6 +75,7 @@ const START_A_RUN: Step = {
 const IN_A_RUN: readonly Step[] = [
   {
     title: "Inspect a peer",
+    page: "run",
     text: "In the Graph view, each disc is a peer, and its ring shows progress toward its targets. Click one to see its targets, state and messages on the right.",
     at: [".pictures", '[data-testid="graph-canvas"]', ".panel.left"],
     side: "inside",
@@ -82,6 +84,7 @@ const IN_A_RUN: readonly Step[] = [
   },
   {
     title: "Rewind the run",
+    page: "run",
     text: "The timeline covers the whole run. Drag the cursor, or press ← to step back one event. The graph and the peer's state follow the cursor.",
     at: ['[data-testid="timeline"]'],
     side: "above",
@@ -89,11 +92,10 @@ const IN_A_RUN: readonly Step[] = [
   },
   {
     title: "Inject a fault",
+    page: "run",
     text: "Kill the peer, pause it, or cut a link. In a live run the fault applies immediately. At an earlier time it starts a branch, which you can compare with the original.",
     at: ['[data-testid="breaking"]', ".panel.right"],
     side: "left",
-    // The last step stays open until the user closes it.
-    done: () => false,
   },
 ];
 

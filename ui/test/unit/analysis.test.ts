@@ -1,12 +1,12 @@
-// Tests that metrics, comparisons, explorations and sweeps plot the values that the lab computed.
+// Tests that metrics, comparisons and sweeps plot the values that the lab computed.
 
 import { describe, expect, it } from "vitest";
-import type { Metrics, Series, Sweep } from "../../src/api/analysis";
+import type { Metrics, Series } from "../../src/api/analysis";
+import type { Sweep } from "../../src/api/jobs";
 import { measures, overlay, valueAt } from "../../src/compare/overlay";
-import { tally } from "../../src/explore/outcome-grid";
+import { measureName, sweepPlot, xValues } from "../../src/jobs/sweep-plot";
 import { columns, type Direction, groupsOf, plotOf } from "../../src/metrics/groups";
 import { csv } from "../../src/plot/model";
-import { measureName, sweepPlot, xValues } from "../../src/sweep/points";
 
 function series(id: string, group: string, values: (number | null)[]): Series {
   return { id, name: id, unit: "messages/s", group, kind: "rate", values, peak: null, mean: null };
@@ -112,25 +112,24 @@ describe("comparisons", () => {
   });
 });
 
-describe("explorations", () => {
-  it("count outcomes, with pending seeds last", () => {
-    expect(tally("cc.v....")).toEqual([
-      ["c", 2],
-      ["v", 1],
-      [".", 5],
-    ]);
-  });
-});
-
 describe("sweeps", () => {
   const point = (value: number | string, values: number[]) => {
     const [min, max] = [Math.min(...values), Math.max(...values)];
     const mean = values.reduce((a, b) => a + b, 0) / values.length;
     const sent = { unit: "messages", mean, min, max, p50: mean, sd: 0, values };
-    return { value, runs: values.length, done: values.length, measures: { sent } };
+    const runs = values.length;
+    return {
+      value,
+      runs,
+      done: runs,
+      outcomes: { completed: runs },
+      failing: [],
+      measures: { sent },
+    };
   };
   const sweep: Sweep = {
-    ...{ job: "j1", experiment: "flood", state: "ended", parameter: "peers", measures: ["sent"] },
+    parameter: "peers",
+    measures: ["sent"],
     points: [point(1000, [8, 10]), point(10, [1, 3])],
   };
 
@@ -144,6 +143,13 @@ describe("sweeps", () => {
       [8, 10],
     ]);
     expect(plot.curves[0]?.dots).toHaveLength(4);
+  });
+
+  it("show failed and missing runs in the plot and its CSV", () => {
+    const broken = { ...point(20, [4]), runs: 4, done: 3, outcomes: { completed: 1, violated: 2 } };
+    const plot = sweepPlot({ ...sweep, points: [broken, point(10, [1])] }, "sent", "#000");
+    expect(plot.warnings).toEqual(["", "2 violated, 1 not run"]);
+    expect(csv(plot).split("\r\n")[2]).toBe('20,4,4,4,"2 violated, 1 not run"');
   });
 
   it("keep non-numeric points in their given order", () => {

@@ -105,12 +105,12 @@ describe("a store's status", () => {
     expect(detailText(row(history, 2), 13_000, null)).toBe("last seen 13 s ago");
   });
 
-  it("labels a replica 'never seen' before its first response", () => {
+  it("labels a replica 'no answer' before its first response", () => {
     const history = new StoreHistory();
     history.record(0, [replica(1), lost(2)]);
     expect(row(history, 2).silent).toBe(true);
     expect(unknownSentence(now(history).rows)).toBe("No status from replica 2.");
-    expect(detailText(row(history, 2), 1000, null)).toBe("never seen");
+    expect(detailText(row(history, 2), 1000, null)).toBe("no answer");
   });
 
   it("shows a returning replica's catch-up progress", () => {
@@ -204,7 +204,7 @@ describe("a store's status", () => {
     expect(row(history, 2).state).toBe("spare");
   });
 
-  it("labels fenced, isolated and blocked replicas", () => {
+  it("labels fenced, unleased and blocked replicas", () => {
     const history = new StoreHistory();
     history.record(0, [replica(1), replica(2)]);
     history.record(1000, [replica(1, { fenced: true }), replica(2, { stopped: true })]);
@@ -213,7 +213,7 @@ describe("a store's status", () => {
     // Brief barriers are normal, so a replica counts as blocked only from the second poll on.
     expect(statusText(row(history, 2))).toBe("up");
     history.record(2000, [replica(1, { out_of_touch: true }), replica(2, { stopped: true })]);
-    expect(statusText(row(history, 1))).toBe("isolated");
+    expect(statusText(row(history, 1))).toBe("lease expired");
     expect(detailText(row(history, 1), 1000, null)).toBe("rejects calls");
     expect(statusText(row(history, 2))).toBe("blocked");
     expect(detailText(row(history, 2), 2000, 2)).toBe("primary · waiting at a barrier");

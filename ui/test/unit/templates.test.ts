@@ -1,7 +1,7 @@
 // Sentence templates must read correctly with any protocol-supplied name and any count.
 
 import { type ComponentChild, h, render } from "preact";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import type { Mark } from "../../src/api/recording";
 import type { Chart } from "../../src/api/trace";
 import type { Run } from "../../src/api/types";
@@ -14,7 +14,6 @@ stubBrowser({});
 
 // Some of these modules read browser globals on import.
 const { eventSummary } = await import("../../src/compare/difference");
-const { OutcomeGrid } = await import("../../src/explore/outcome-grid");
 const { Legend } = await import("../../src/graph/legend");
 const { describe: describeEvent } = await import("../../src/log/format");
 const { sampleSentence } = await import("../../src/plot/figure");
@@ -101,6 +100,7 @@ describe("protocol-supplied names", () => {
   it("are not duplicated in event descriptions", () => {
     const timer = (text: string) => line({ kind: "timer", name: "Again", text });
     expect(eventSummary(timer("Again"))).toBe("peer 1 timer Again");
+    expect(eventSummary(timer("Again"), { 1: "redis" })).toBe("redis timer Again");
     expect(eventSummary(timer("Again(3)"))).toBe("peer 1 timer Again 3");
     expect(describeEvent(timer("Again { round: 3 }"))).toBe("Again: round 3");
     expect(describeEvent(timer("Against"))).toBe("Again · Against");
@@ -153,15 +153,6 @@ describe("counts", () => {
     expect(attributesOf(draw(h(Legend, { model })), "title")).toContain(
       "1 message, 1 byte. Click to hide.",
     );
-    vi.stubGlobal(
-      "ResizeObserver",
-      class {
-        observe() {}
-        disconnect() {}
-      },
-    );
-    const wall = draw(h(OutcomeGrid, { outcomes: "c", first: 1, found: null, pick: () => {} }));
-    expect(attributesOf(wall, "aria-label").join("")).toMatch(/^Outcomes of 1 seed: /);
   });
 
   it("are never shown as '0 of 0'", () => {

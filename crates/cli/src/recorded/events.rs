@@ -61,12 +61,14 @@ fn is_same(old: &Event, new: &Event) -> bool {
         Some(start) => new.text.starts_with(start),
         None => old.text == new.text,
     };
+    // Only a recording names the protocol's default community.
+    let has_same_name = old.name == new.name || new.kind == Kind::Joined && new.name.is_empty();
     has_same_text
         && old.time == new.time
         && old.peer == new.peer
         && old.kind == new.kind
         && old.other == new.other
-        && old.name == new.name
+        && has_same_name
 }
 
 /// Formats an event as one line: its time, its peer, and what happened.

@@ -4,7 +4,7 @@ use rumormill_core::explanation::WIDTH;
 use rumormill_run::{Cause, Failure, Found};
 use rumormill_trace::{Finding, Suite, Trend};
 
-use super::{former, next, program, shell_word, table_rows};
+use super::{former, next, program, shell_word};
 use crate::cluster::args::FindingArgs;
 use crate::output;
 
@@ -113,13 +113,6 @@ pub(super) fn is_open(finding: &Finding) -> bool {
     finding.trend != Trend::Gone && !finding.is_accepted
 }
 
-/// Counts the runs that have ended with a verdict.
-pub(super) fn runs(found: &Found) -> u64 {
-    let passed_rows = table_rows(found).iter().filter(|row| row.failure.is_none()).count() as u64;
-    let failed: u64 = found.causes.iter().map(|cause| cause.count).sum();
-    found.held + found.summary.branches + passed_rows + failed
-}
-
 /// Counts the findings in a sentence, such as `FAILED: 2 findings in 90 runs (1 new, 1 ongoing)`.
 pub(super) fn headline(found: &Found, findings: &[Finding]) -> String {
     let gone = count_with_trend(findings, Trend::Gone);
@@ -137,7 +130,7 @@ pub(super) fn headline(found: &Found, findings: &[Finding]) -> String {
     }
     let verdict = if findings.iter().any(is_open) { "FAILED:" } else { "Only accepted failures:" };
     let present = output::plural((findings.len() - gone) as u64, "finding");
-    format!("{verdict} {present} in {} ({})", output::plural(runs(found), "run"), kinds.join(", "))
+    format!("{verdict} {present} in {} ({})", output::plural(found.runs(), "run"), kinds.join(", "))
 }
 
 fn count_with_trend(findings: &[Finding], trend: Trend) -> usize {
@@ -186,7 +179,7 @@ fn print_one(found: &Found, finding: &Finding) {
 /// Formats the result as JUnit XML, with a test case for each finding and for each property that has none.
 pub(super) fn junit(title: &str, found: &Found, findings: &[Finding], doubt: Option<&str>) -> String {
     let held = labels_of_unviolated(found, found.checked.iter().map(String::as_str));
-    let vacuous = labels_of_unviolated(found, super::pass::unchecked(found));
+    let vacuous = labels_of_unviolated(found, found.unchecked());
     rumormill_trace::junit(&Suite { title, findings, held, vacuous, doubt: doubt.map(String::from) })
 }
 

@@ -8,7 +8,7 @@ use rumormill_core::secrets::Masks;
 use rumormill_run::{Cell, Effect, Found, Mutant, MutantFate, Row, RunRequest, Table, legend};
 use rumormill_trace::{Finding, Run, SearchPage, SearchRow, Trend};
 
-use super::{Reporter, counters, coverage, findings, headline, pass, table, unfinished_shrinking, untried_rows};
+use super::{Reporter, counters, coverage, findings, headline, table, unfinished_shrinking, untried_rows};
 use crate::{Failure, heartbeat, output, temp_dir};
 
 /// The least time for recording one finding's run. A run that is stopped early has nothing to show.
@@ -37,8 +37,8 @@ impl Reporter<'_> {
         // The recordings are read when the page is rendered, so their folder must live until then.
         let folder = temp_dir::folder("report").map_err(Failure::run)?;
         self.add_findings(&mut page, found, all, folder.path());
-        page.runs = findings::runs(found);
-        page.exercised = pass::lines(found).join("\n");
+        page.runs = found.runs();
+        page.exercised = found.exercised().join("\n");
         page.details = counters(found);
         page.curves = coverage::curves(found);
         page.unreached = coverage::unreached(found);

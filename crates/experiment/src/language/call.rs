@@ -32,12 +32,14 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] explore_check: Option<Value<'v>>,
         #[starlark(require = named)] allow: Option<Value<'v>>,
         #[starlark(require = named)] watch: Option<Value<'v>>,
+        #[starlark(require = named)] fixed: Option<Value<'v>>,
         eval: &mut Evaluator<'v, '_, '_>,
     ) -> anyhow::Result<NoneType> {
         anyhow::ensure!(!title.is_empty(), "the experiment needs a title");
         anyhow::ensure!(eval.module().extra_value().is_none(), "a file can call experiment() only once");
         // Validate the arguments here, so that errors point at this call.
-        let declared = read::parameters(parameters, protocol)?;
+        let mut declared = read::parameters(parameters, protocol)?;
+        read::fixed(fixed, &mut declared)?;
         read::explore(explore, &declared)?;
         read::watch(watch, &declared)?;
         super::programs::protocol(protocol)?;
@@ -73,6 +75,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
             ("explore_check", or_none(explore_check)),
             ("allow", or_none(allow)),
             ("watch", or_none(watch)),
+            ("fixed", or_none(fixed)),
         ]));
         eval.module().set_extra_value(arguments);
         Ok(NoneType)

@@ -72,8 +72,9 @@ fn read_definition(file: &str, source: &str) -> Result<(Definition, usize), Prob
     run(file, source, |_, fields, _| {
         let text = |name: &str| field(&fields, name).and_then(Value::unpack_str).unwrap_or_default().to_string();
         let list = |name: &str| read::strings(name, field(&fields, name));
-        let parameters =
+        let mut parameters =
             read::parameters(field(&fields, "parameters"), field(&fields, "protocol").unwrap_or_default())?;
+        read::fixed(field(&fields, "fixed"), &mut parameters)?;
         let (protocol, program) = programs::protocol(field(&fields, "protocol").unwrap_or_default())?;
         let is_given = |name: &str| field(&fields, name).is_some_and(|value| !value.is_none());
         Ok(Definition {

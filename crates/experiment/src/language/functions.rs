@@ -443,7 +443,17 @@ fn parameter(
 
 pub(super) fn declared(kind: Kind, name: &str, default: Json, help: &str) -> Parameter {
     let (name, help) = (name.to_string(), help.to_string());
-    Parameter { name, kind, default, help, min: None, max: None, choices: Vec::new(), variables: Vec::new() }
+    Parameter {
+        name,
+        kind,
+        default,
+        help,
+        min: None,
+        max: None,
+        choices: Vec::new(),
+        variables: Vec::new(),
+        is_fixed: false,
+    }
 }
 
 /// Checks that the parameter's name is valid on a command line, and that its default is an allowed value.

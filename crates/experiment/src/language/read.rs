@@ -227,6 +227,17 @@ pub(super) fn strings(name: &str, value: Option<Value<'_>>) -> anyhow::Result<Ve
     list.into_iter().map(text).collect::<Option<_>>().ok_or_else(|| anyhow::anyhow!("{name} must be a list of strings"))
 }
 
+/// Reads `fixed`, and marks the parameters that it names.
+pub(super) fn fixed(value: Option<Value<'_>>, parameters: &mut [Parameter]) -> anyhow::Result<()> {
+    for name in strings("fixed", value)? {
+        match parameters.iter_mut().find(|parameter| parameter.name == name) {
+            Some(parameter) => parameter.is_fixed = true,
+            None => anyhow::bail!("fixed: \"{name}\" is not a declared parameter"),
+        }
+    }
+    Ok(())
+}
+
 /// Reads `watch`, which gives some of the parameters one value each.
 pub(super) fn watch(value: Option<Value<'_>>, parameters: &[Parameter]) -> anyhow::Result<crate::Values> {
     let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(crate::Values::new()) };

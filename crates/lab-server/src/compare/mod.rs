@@ -3,7 +3,8 @@
 mod settings;
 mod totals;
 
-use rumormill_trace::{Aligned, Meter, Run};
+use rumormill_core::explanation::Names;
+use rumormill_trace::{Aligned, Logs, Meter, Run};
 use serde::Serialize;
 
 use crate::view::RunLine;
@@ -21,6 +22,8 @@ pub const RUNS_MAX: usize = 8;
 pub struct Compared {
     /// The runs; the first is the baseline.
     pub runs: Vec<RunLine>,
+    /// The names of the baseline's hosts, by their numbers.
+    pub hosts: Names,
     /// Each run's totals, and their ratios to the baseline's.
     pub totals: Vec<Total>,
     /// The first non-null entry of `differences`.
@@ -64,6 +67,7 @@ pub struct Difference {
 pub fn compare(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Compared {
     let mut compared = Compared {
         runs: runs.iter().map(|(line, _)| line.clone()).collect(),
+        hosts: runs.first().map(|(_, run)| Logs::host_names(run)).unwrap_or_default(),
         totals: totals::of(runs, meters),
         difference: None,
         differences: Vec::new(),

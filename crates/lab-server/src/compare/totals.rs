@@ -33,7 +33,9 @@ pub(super) fn of(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Vec<Total> {
     };
     let mut totals = vec![
         total("peers", "peers", &|file, _| Some(file.peers.into())),
-        total("run time", "s", &|file, metrics| Some(file.virtual_seconds.max(metrics.to))),
+        total("run time", "s", &|file, metrics| {
+            Some(if file.outcome.is_some() { file.virtual_seconds } else { metrics.to })
+        }),
         total("wall time", "s", &|file, _| Some(file.wall_seconds)),
         total("peers done", "peers", &|_, metrics| last(metrics, "done")),
         total("events handled", "events", &|file, _| Some(file.events as f64)),

@@ -1,137 +1,201 @@
-//! Background jobs that the web UI polls: seed exploration and parameter sweeps.
+//! Background jobs that the page polls: searches, sweeps, verifications and packs.
 //!
-//! Each job runs on its own thread and does the same work as the command line. A flag cancels it, and its state is
-//! behind a lock that is held only briefly.
+//! A job runs on its own thread, and calls the function that the command line calls. Its whole state is a [`Status`],
+//! which is stored when the job ends, so that the next lab lists it too.
 
 pub(crate) mod explore;
+pub(crate) mod fix;
 pub(crate) mod sweep;
 
-use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
 
-use serde::Serialize;
-
-use explore::ExploreJob;
-use sweep::SweepJob;
+use rumormill_core::Outcome;
+use rumormill_experiment::Problems;
+use rumormill_run::{RunRequest, Workbench};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
 
 /// Maximum number of concurrent jobs; further ones are refused.
-pub(crate) const LIVE_MAX: usize = 4;
+const LIVE_MAX: usize = 4;
 
-/// Maximum number of retained jobs; the oldest finished job is evicted first.
-pub(crate) const KEPT_MAX: usize = 16;
+/// Maximum number of listed jobs; the oldest finished job is evicted first.
+const KEPT_MAX: usize = 16;
 
 #[derive(Debug, thiserror::Error)]
 #[error("the limit of {LIVE_MAX} concurrent jobs is reached")]
 pub(crate) struct TooManyJobs;
 
-#[derive(Default)]
 pub(crate) struct Jobs {
+    /// The folder with a file for each job that has ended.
+    folder: PathBuf,
     table: Mutex<JobTable>,
 }
 
-#[derive(Default)]
 struct JobTable {
     count: u64,
-    jobs: BTreeMap<u64, Arc<Job>>,
+    /// The jobs, oldest first.
+    jobs: Vec<Arc<Job>>,
 }
 
 pub(crate) struct Job {
-    id: String,
-    experiment: String,
-    started: String,
+    /// Ends the work early. What it has found is still shown.
     cancel: AtomicBool,
-    status: Mutex<JobStatus>,
-    pub(crate) work: Work,
+    /// Also ends the recording of what it has found, because the lab shuts down.
+    is_abandoned: AtomicBool,
+    status: Mutex<Status>,
 }
 
-struct JobStatus {
-    state: State,
-    error: Option<String>,
+/// What the page shows of a job.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Status {
+    /// The job's name, which stays unique across restarts of the lab.
+    pub job: String,
+    pub kind: Kind,
+    pub state: State,
+    pub progress: Progress,
+    pub error: Option<String>,
+    pub verdict: Option<Verdict>,
+    /// The result, as the terminal prints it.
+    pub lines: Vec<String>,
+    /// The failure that the job has saved: its `experiment`, `file` and `run`, and what `explore --json` says of it.
+    pub found: Option<Value>,
+    /// For a sweep that is over: one row for each run.
+    pub csv: Option<String>,
+    /// The fields of the request, and the results that only one kind of job has.
+    #[serde(flatten)]
+    pub fields: Map<String, Value>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+impl Status {
+    /// Adds or replaces the fields of a JSON object.
+    pub(crate) fn extend(&mut self, object: Value) {
+        if let Value::Object(fields) = object {
+            self.fields.extend(fields);
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Kind {
+    #[default]
+    Explore,
+    Sweep,
+    Verify,
+    Pack,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum State {
     Running,
-    /// The job ran to completion.
+    /// The job has run to its end, which may be an error.
     Ended,
-    /// The job was cancelled or failed.
+    /// The user has stopped the job.
+    #[default]
     Stopped,
 }
 
-/// The state specific to each kind of job.
-pub(crate) enum Work {
-    Explore(Box<ExploreJob>),
-    Sweep(Box<SweepJob>),
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Progress {
+    pub done: u64,
+    /// The amount of work, if that is known.
+    pub total: Option<u64>,
+    pub text: String,
 }
 
-#[derive(Debug, Serialize)]
-pub(crate) struct JobSummary {
-    job: String,
-    link: String,
-    kind: &'static str,
-    experiment: String,
-    started: String,
-    state: State,
-    /// Number of completed runs.
-    done: u64,
-    /// Number of requested runs.
-    total: u64,
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Verdict {
+    Passed,
+    Failed,
+    Inconclusive,
+}
+
+/// What a job works with.
+pub(crate) struct Bench {
+    pub workbench: Workbench,
+    pub runs_dir: PathBuf,
 }
 
 impl Jobs {
-    /// Starts a job that runs `run` on its own thread. An error from `run` becomes the job's error.
+    /// Lists the newest jobs that earlier labs have stored in `folder`.
+    pub(crate) fn open(folder: PathBuf) -> Self {
+        let mut files = Vec::from_iter(std::fs::read_dir(&folder).into_iter().flatten().flatten());
+        files.sort_by_cached_key(|file| file.metadata().and_then(|about| about.modified()).ok());
+        let mut jobs = Vec::new();
+        for file in &files[files.len().saturating_sub(KEPT_MAX)..] {
+            if let Ok(bytes) = std::fs::read(file.path())
+                && let Ok(status) = serde_json::from_slice::<Status>(&bytes)
+                && status.state != State::Running
+            {
+                jobs.push(Job::new(status));
+            }
+        }
+        Self { folder, table: Mutex::new(JobTable { count: jobs.len() as u64, jobs }) }
+    }
+
+    /// Starts a job that runs `work` on its own thread, and returns its name. `status` says what it is.
     ///
     /// # Errors
     /// Fails if [`LIVE_MAX`] jobs are running.
     pub(crate) fn start(
         &self,
-        experiment: String,
-        work: Work,
-        run: impl FnOnce(&Job) -> Result<(), String> + Send + 'static,
-    ) -> Result<Arc<Job>, TooManyJobs> {
-        let job = {
-            let mut table = self.lock();
-            if table.jobs.values().filter(|job| job.state() == State::Running).count() >= LIVE_MAX {
-                return Err(TooManyJobs);
-            }
-            table.evict_finished();
-            table.count += 1;
-            let count = table.count;
-            let job = Arc::new(Job::new(count, experiment, work));
-            table.jobs.insert(count, Arc::clone(&job));
-            job
-        };
-        let worker = Arc::clone(&job);
-        let thread = std::thread::Builder::new().name(format!("job {}", job.id));
-        let started = thread.spawn(move || {
-            let done = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| run(&worker)));
-            worker.end(done.unwrap_or_else(|_| Err("internal error: the job panicked".into())));
-        });
-        if let Err(error) = started {
-            job.end(Err(format!("cannot start the job's thread: {error}")));
+        status: Status,
+        work: impl FnOnce(&Job) -> Result<(), Problems> + Send + 'static,
+    ) -> Result<String, TooManyJobs> {
+        let mut table = self.lock();
+        if table.jobs.iter().filter(|job| job.is_running()).count() >= LIVE_MAX {
+            return Err(TooManyJobs);
         }
-        Ok(job)
+        if table.jobs.len() >= KEPT_MAX
+            && let Some(oldest) = table.jobs.iter().position(|job| !job.is_running())
+        {
+            table.jobs.remove(oldest);
+        }
+        table.count += 1;
+        let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
+        let name = crate::link_name(&format!("j{}", table.count), &started);
+        let job = Job::new(Status { job: name.clone(), state: State::Running, ..status });
+        table.jobs.push(Arc::clone(&job));
+
+        let file = self.folder.join(format!("{name}.json"));
+        let (worker, its_file) = (Arc::clone(&job), file.clone());
+        let spawned = std::thread::Builder::new().name(format!("job {name}")).spawn(move || {
+            let error = match std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| work(&worker))) {
+                Ok(result) => result.err().map(|problems| problems.to_string()),
+                Err(_) => Some("internal error: the job panicked".into()),
+            };
+            worker.end(error, &its_file);
+        });
+        if let Err(error) = spawned {
+            job.end(Some(format!("cannot start the job's thread: {error}")), &file);
+        }
+        Ok(name)
     }
 
-    /// Returns the job with this ID or permalink name.
-    pub(crate) fn find(&self, id: &str) -> Option<Arc<Job>> {
-        self.lock().jobs.values().find(|job| job.id == id || job.link() == id).cloned()
+    pub(crate) fn find(&self, name: &str) -> Option<Arc<Job>> {
+        self.lock().jobs.iter().find(|job| job.status().job == name).cloned()
     }
 
     /// Lists all jobs, newest first.
-    pub(crate) fn list(&self) -> Vec<JobSummary> {
-        self.lock().jobs.values().rev().map(|job| job.summary()).collect()
+    pub(crate) fn list(&self) -> Vec<Arc<Job>> {
+        self.lock().jobs.iter().rev().cloned().collect()
     }
 
     pub(crate) fn stop_all(&self) {
-        self.lock().jobs.values().for_each(|job| job.stop());
+        for job in self.list() {
+            job.stop();
+            job.is_abandoned.store(true, Ordering::SeqCst);
+        }
     }
 
     pub(crate) fn is_idle(&self) -> bool {
-        self.lock().jobs.values().all(|job| job.state() != State::Running)
+        !self.list().iter().any(|job| job.is_running())
     }
 
     fn lock(&self) -> MutexGuard<'_, JobTable> {
@@ -139,47 +203,13 @@ impl Jobs {
     }
 }
 
-impl JobTable {
-    /// Evicts the oldest finished jobs to make room for a new one.
-    fn evict_finished(&mut self) {
-        let finished: Vec<u64> =
-            self.jobs.iter().filter(|(_, job)| job.state() != State::Running).map(|(&number, _)| number).collect();
-        let too_many = (self.jobs.len() + 1).saturating_sub(KEPT_MAX);
-        finished.into_iter().take(too_many).for_each(|number| drop(self.jobs.remove(&number)));
-    }
-}
-
 impl Job {
-    /// Returns the job's name in permalinks. Unlike the ID, it stays unique across restarts of the lab.
-    pub(crate) fn link(&self) -> String {
-        crate::link_name(&self.id, &self.started)
+    fn new(status: Status) -> Arc<Self> {
+        Arc::new(Self { cancel: false.into(), is_abandoned: false.into(), status: Mutex::new(status) })
     }
 
-    fn new(number: u64, experiment: String, work: Work) -> Self {
-        Self {
-            id: format!("j{number}"),
-            experiment,
-            started: humantime::format_rfc3339_seconds(SystemTime::now()).to_string(),
-            cancel: AtomicBool::new(false),
-            status: Mutex::new(JobStatus { state: State::Running, error: None }),
-            work,
-        }
-    }
-
-    pub(crate) fn id(&self) -> &str {
-        &self.id
-    }
-
-    pub(crate) fn experiment(&self) -> &str {
-        &self.experiment
-    }
-
-    pub(crate) fn state(&self) -> State {
-        self.status().state
-    }
-
-    pub(crate) fn error(&self) -> Option<String> {
-        self.status().error.clone()
+    pub(crate) fn status(&self) -> MutexGuard<'_, Status> {
+        self.status.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Requests cancellation; the job stops asynchronously.
@@ -187,35 +217,38 @@ impl Job {
         self.cancel.store(true, Ordering::SeqCst);
     }
 
-    pub(crate) fn cancel(&self) -> &AtomicBool {
-        &self.cancel
+    pub(crate) fn is_cancelled(&self) -> bool {
+        self.cancel.load(Ordering::SeqCst)
     }
 
-    fn end(&self, done: Result<(), String>) {
-        let is_complete = done.is_ok() && !self.cancel.load(Ordering::SeqCst);
+    fn is_running(&self) -> bool {
+        self.status().state == State::Running
+    }
+
+    fn show_progress(&self, done: u64, total: Option<u64>, text: String) {
+        self.status().progress = Progress { done, total, text };
+    }
+
+    /// Records the run of a saved failure, so that the page can open it. `found` has the failure's details.
+    fn record_failure(&self, bench: &Bench, file: &Path, mut found: Value) {
+        self.show_progress(0, None, "recording the failure".into());
+        let experiment = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+        let mut run = None;
+        if let Ok(mut resolved) = bench.workbench.resolve_saved(&experiment) {
+            resolved.run_request = RunRequest { record: Some(bench.runs_dir.clone()), ..resolved.run_request };
+            let recorded = bench.workbench.wait_until(resolved, &|| self.is_abandoned.load(Ordering::SeqCst));
+            run = recorded.filter(|file| file.outcome != Some(Outcome::Stopped)).map(|file| file.name);
+        }
+        (found["experiment"], found["file"], found["run"]) = (json!(experiment), json!(file), json!(run));
+        self.status().found = Some(found);
+    }
+
+    fn end(&self, error: Option<String>, file: &Path) {
         let mut status = self.status();
-        status.state = if is_complete { State::Ended } else { State::Stopped };
-        status.error = done.err();
-    }
-
-    fn status(&self) -> MutexGuard<'_, JobStatus> {
-        self.status.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn summary(&self) -> JobSummary {
-        let (kind, (done, total)) = match &self.work {
-            Work::Explore(exploring) => ("explore", exploring.progress()),
-            Work::Sweep(sweeping) => ("sweep", sweeping.progress()),
-        };
-        JobSummary {
-            job: self.id.clone(),
-            link: self.link(),
-            kind,
-            experiment: self.experiment.clone(),
-            started: self.started.clone(),
-            state: self.state(),
-            done,
-            total,
+        status.state = if self.is_cancelled() { State::Stopped } else { State::Ended };
+        status.error = error;
+        if let Err(error) = crate::store(file, &*status) {
+            tracing::warn!("the job is lost when the lab exits: {}: {error}", file.display());
         }
     }
 }

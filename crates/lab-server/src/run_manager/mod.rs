@@ -17,7 +17,7 @@ use crate::playback::{Playback, settings};
 use crate::view::{RunLine, SharedView, State, View};
 use meters::Meters;
 use recorded::Recordings;
-use rumormill_run::{InjectError, RunController};
+use rumormill_run::{InjectError, Progress, RunController};
 
 /// Maximum number of concurrent runs.
 pub const RUNS_MAX: usize = 8;
@@ -227,8 +227,8 @@ impl LiveRun {
     ///
     /// # Errors
     /// Fails if the run has not started, has ended or does not accept the fault.
-    pub fn inject(&self, fault: Fault) -> Result<Timed, InjectError> {
-        self.controller.get().ok_or(InjectError::Early)?.inject(fault)
+    pub fn inject(&self, faults: Vec<Fault>) -> Result<Vec<Timed>, InjectError> {
+        self.controller.get().ok_or(InjectError::Early)?.inject(faults)
     }
 
     /// Returns the run's metadata, including manually injected faults, or `None` until it is known.
@@ -240,15 +240,21 @@ impl LiveRun {
         *self.lock_file() = Some(file);
     }
 
-    /// Adds a manually injected fault to the run's fault plan and to its view.
-    pub fn planned(&self, timed: &Timed) {
-        if let Some(file) = &mut *self.lock_file() {
-            file.plan.faults.push(timed.clone());
-            file.by_hand += 1;
-        }
+    /// Takes in the run's file, whose plan is new.
+    pub fn planned(&self, file: &RunFile) {
+        self.set_file(file.clone());
         let mut view = self.view.lock();
-        view.add_fault(timed);
-        view.set_run(|run| run.by_hand += 1);
+        view.set_plan(&file.plan);
+        view.set_run(|run| run.by_hand = file.by_hand);
+    }
+
+    /// Notes how far the run has come, so that another execution can be compared with it.
+    pub fn note_progress(&self, progress: &Progress) {
+        if let Some(file) = &mut *self.lock_file() {
+            file.virtual_seconds = progress.virtual_seconds;
+            file.events = progress.events;
+            file.messages = progress.messages;
+        }
     }
 
     fn lock_file(&self) -> MutexGuard<'_, Option<RunFile>> {

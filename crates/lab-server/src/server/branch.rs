@@ -15,10 +15,11 @@ use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::ApiError;
+use super::runs::positive_seconds;
 use super::start;
 use super::state::{InspectedRun, event_id};
 use rumormill_experiment::{Problem, Values};
-use rumormill_run::{Change, RunRequest};
+use rumormill_run::{Change, RunRequest, changeable_parameters};
 
 const FAULTS_MAX: usize = 100;
 
@@ -61,10 +62,7 @@ impl New {
                 format!("{} faults exceed the limit of {FAULTS_MAX}", self.faults.len()),
             ));
         }
-        let time_limit = self.time_limit_s.map(|seconds| {
-            let time_limit = Duration::try_from_secs_f64(seconds).ok().filter(|span| !span.is_zero());
-            time_limit.ok_or_else(|| Problem::field("time_limit_s", format!("{seconds} s is not a valid time limit")))
-        });
+        let time_limit = self.time_limit_s.map(|seconds| positive_seconds("time_limit_s", seconds));
         Ok(Change { faults: self.faults, values: self.values, time_limit: time_limit.transpose()? })
     }
 }
@@ -80,18 +78,20 @@ pub(super) async fn branch(
     Ok((StatusCode::CREATED, Json(json!({ "run": run }))))
 }
 
+/// `GET /api/runs/{id}/branch`: the parameters that a branch of the run may change.
+pub(super) async fn parameters(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
+    lab.work(move |lab| Ok(Json(json!({ "parameters": changeable_parameters(&InspectedRun::of(lab, &id)?.file) }))))
+        .await?
+}
+
 fn begin(lab: &Lab, id: &str, new: New) -> Result<String, ApiError> {
-    let mut inspected = InspectedRun::of(lab, id)?;
+    let inspected = InspectedRun::of(lab, id)?;
     let at = new.at()?;
     if let At::Time(time) = at
         && time > inspected.end
     {
         let message = format!("the run has only reached {:.3} s", inspected.end.as_secs_f64());
         return Err(Problem::field("at_s", message).next("choose an earlier time").into());
-    }
-    let at = inspected.rewind(lab, id, |run, latest| run.fault_time(at, latest))?.since(Instant::ZERO);
-    if inspected.file.name.is_empty() {
-        id.clone_into(&mut inspected.file.name);
     }
     let (speed, record) = (new.speed.clone(), new.record.unwrap_or(true));
     let resolved = lab.workbench.branch(&inspected.file, at, &new.change()?)?;

@@ -21,6 +21,9 @@ use rumormill_run::InjectError;
 #[serde(deny_unknown_fields)]
 pub(super) struct New {
     fault: Fault,
+    /// Further faults for the same instant.
+    #[serde(default)]
+    more: Vec<Fault>,
 }
 
 /// `POST /api/runs/{id}/faults`: injects the fault immediately and appends it to the run's plan.
@@ -29,14 +32,20 @@ pub(super) async fn inject(
     Path(id): Path<String>,
     new: Result<Json<New>, JsonRejection>,
 ) -> Result<Json<Value>, ApiError> {
-    let Json(New { fault }) = new?;
-    let injected = lab.work(move |lab| match lab.manager.find(&id)? {
-        Found::Live(run) => Ok((run.inject(fault)?, run.file())),
-        Found::Recorded(_) => Err(not_running("the run is not live in this lab")),
-    });
-    let (timed, file) = injected.await??;
-    let text = file.map_or_else(|| timed.fault.to_string(), |file| timed.fault.describe(file.peers));
-    Ok(Json(json!({ "at_s": timed.at.as_secs_f64(), "text": text })))
+    let Json(New { fault, more }) = new?;
+    lab.work(move |lab| {
+        let Found::Live(run) = lab.manager.find(&id)? else {
+            return Err(not_running("the run is not live in this lab"));
+        };
+        let before = run.file().unwrap_or_default();
+        let applied = run.inject([vec![fault], more].concat())?;
+        let mut text = Vec::from_iter(applied.iter().map(|timed| timed.fault.describe(before.peers))).join("; ");
+        if run.file().is_some_and(|after| !after.plan.faults.starts_with(&before.plan.faults)) {
+            text += ". The experiment's later faults that could undo this are dropped";
+        }
+        Ok(Json(json!({ "at_s": applied[0].at.as_secs_f64(), "text": text })))
+    })
+    .await?
 }
 
 fn not_running(why: &str) -> ApiError {

@@ -12,10 +12,10 @@ use serde_json::{Value, json};
 use super::Lab;
 use super::error::{ApiError, ProblemJson};
 use crate::view::groups::PEERS_SHOWN_MAX;
-use rumormill_experiment::{Entry, Problem, ProgramKind, Values};
+use rumormill_experiment::{Entry, Experiment, Problem, Program, ProgramKind, Values};
 use rumormill_run::Registry;
 use rumormill_run::checks;
-use rumormill_run::{Mode, Resolved, RunRequest};
+use rumormill_run::{Mode, Resolved, RunRequest, Workbench};
 
 /// `GET /api/experiments`: all experiments, including broken ones with their errors.
 pub(super) async fn experiments(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {
@@ -37,6 +37,9 @@ fn entry(entry: Entry, registry: &Registry) -> Value {
             body["embedded"] = experiment.path.is_none().into();
             body["compose"] = experiment.is_compose_file().into();
             body["explore"] = json!(experiment.variants(&Values::new()).first());
+            body["explored"] = json!(explored_values(&experiment));
+            body["failure"] = Workbench::is_saved_failure(&experiment).into();
+            body["hosts"] = program.as_ref().is_some_and(Program::has_hosts).into();
             if program.is_some_and(|program| program.kind == ProgramKind::Reporter) {
                 body["network"] = "the program's own sockets".into();
             }
@@ -47,6 +50,18 @@ fn entry(entry: Entry, registry: &Registry) -> Value {
         }
         Err(problem) => broken(&entry.name, problem),
     }
+}
+
+/// Returns the values that a search tries for each parameter that the user leaves open.
+fn explored_values(experiment: &Experiment) -> BTreeMap<String, Vec<Value>> {
+    let mut explored: BTreeMap<String, Vec<Value>> = BTreeMap::new();
+    for (name, value) in experiment.variants(&Values::new()).into_iter().flatten() {
+        let values = explored.entry(name).or_default();
+        if !values.contains(&value) {
+            values.push(value);
+        }
+    }
+    explored
 }
 
 /// Returns the list entry of an experiment that failed to load.

@@ -7,12 +7,12 @@ mod chart;
 mod client_message;
 mod compare;
 mod error;
-mod explore;
 mod failure;
 mod faults;
 mod gallery;
 mod headers;
 mod hosts;
+mod jobs;
 mod link;
 mod live;
 mod log;
@@ -29,7 +29,6 @@ mod services;
 mod spacetime;
 mod start;
 mod state;
-mod sweep;
 mod timeline;
 mod tree;
 
@@ -170,6 +169,7 @@ pub struct Serving {
 pub async fn serve(options: LabOptions) -> Result<Serving, ServeError> {
     let listener = listen(options.listen, "--listen").await?;
     let address = listener.local_addr().unwrap_or(options.listen);
+    let state_folder = options.runs_dir.join(crate::STATE_FOLDER);
     let manager = Arc::new(RunManager::new(options.runs_dir));
     let reporter = match options.reporter {
         Some(address) => {
@@ -182,14 +182,14 @@ pub async fn serve(options: LabOptions) -> Result<Serving, ServeError> {
     let lab = Arc::new(Lab {
         access: Arc::new(Access::new(address).map_err(ServeError::Token)?),
         manager,
-        jobs: Jobs::default(),
+        jobs: Jobs::open(state_folder.join("jobs")),
         workbench: options.workbench,
         is_closing: watch::Sender::new(false),
         pages: Arc::new(Semaphore::new(live::PAGES_MAX)),
         workers: Semaphore::new(WORKERS),
         history: recording_queries::History::default(),
         rewinds: crate::rewind::Rewinds::default(),
-        services: services::Services::new(options.services),
+        services: services::Services::new(options.services, state_folder.join("services.json")),
         networks: options.networks,
     });
     prometheus::begin();

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use rumormill_core::Instant;
-use rumormill_core::plan::Timed;
 use rumormill_core::trace::{Event, Sink};
 use rumormill_trace::RunFile;
 
@@ -31,11 +30,12 @@ impl Observer for ViewObserver {
         self.run.view.lock().event(event);
     }
 
-    fn planned(&mut self, timed: &Timed) {
-        self.run.planned(timed);
+    fn planned(&mut self, file: &RunFile) {
+        self.run.planned(file);
     }
 
     fn clock(&mut self, now: Instant, progress: &Progress) {
+        self.run.note_progress(progress);
         let mut view = self.run.view.lock();
         view.set_clock(now);
         view.set_run(|line| {
@@ -49,6 +49,7 @@ impl Observer for ViewObserver {
     }
 
     fn ended(&mut self, file: &RunFile) {
+        self.run.set_file(file.clone());
         self.run.view.lock().set_run(|line| line.end(file));
     }
 }

@@ -16,8 +16,8 @@ use tower_http::compression::CompressionLayer;
 use super::error::ApiError;
 use super::services::status;
 use super::{
-    Lab, access, assets, branch, chart, compare, explore, failure, faults, gallery, headers, hosts, link, log, metrics,
-    networks, prometheus, runs, save, search, services, spacetime, state, sweep, timeline, tree,
+    Lab, access, assets, branch, chart, compare, failure, faults, gallery, headers, hosts, jobs, link, log, metrics,
+    networks, prometheus, runs, save, search, services, spacetime, state, timeline, tree,
 };
 
 const BODY_BYTES_MAX: usize = 256 * 1024;
@@ -46,7 +46,7 @@ pub(super) fn routes(lab: Arc<Lab>, status_views: &[status::StatusView]) -> Rout
         .route("/runs/{id}/host", get(hosts::host))
         .route("/runs/{id}/output", get(hosts::output))
         .route("/runs/{id}/message", get(state::message))
-        .route("/runs/{id}/branch", post(branch::branch))
+        .route("/runs/{id}/branch", get(branch::parameters).post(branch::branch))
         .route("/runs/{id}/spacetime", get(spacetime::spacetime))
         .route("/runs/{id}/link", get(link::link))
         .route("/runs/{id}/cone", get(spacetime::cone))
@@ -60,14 +60,7 @@ pub(super) fn routes(lab: Arc<Lab>, status_views: &[status::StatusView]) -> Rout
         .route("/services", get(services::list).post(services::watch))
         .route("/services/{address}", delete(services::forget))
         .route("/networks", post(networks::join))
-        .route("/jobs", get(explore::jobs))
-        .route("/explore", post(explore::start))
-        .route("/explore/{job}", get(explore::one))
-        .route("/explore/{job}/stop", post(explore::stop))
-        .route("/sweeps", post(sweep::start))
-        .route("/sweeps/{job}", get(sweep::one))
-        .route("/sweeps/{job}/csv", get(sweep::csv))
-        .route("/sweeps/{job}/stop", post(explore::stop))
+        .merge(jobs::routes())
         .merge(status::routes(status_views))
         .fallback(not_found)
         .method_not_allowed_fallback(method_not_allowed)

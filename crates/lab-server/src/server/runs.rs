@@ -51,10 +51,7 @@ pub(super) struct NewRun {
 
 impl NewRun {
     fn run_request(self, runs_dir: &FilePath) -> Result<RunRequest, Problem> {
-        let time_limit = self.time_limit_s.map(|seconds| {
-            let time_limit = Duration::try_from_secs_f64(seconds).ok().filter(|span| !span.is_zero());
-            time_limit.ok_or_else(|| Problem::field("time-limit", format!("{seconds} s is not a valid time limit")))
-        });
+        let time_limit = self.time_limit_s.map(|seconds| positive_seconds("time-limit", seconds));
         Ok(RunRequest {
             values: self.values,
             mode: self.r#as,
@@ -65,6 +62,12 @@ impl NewRun {
             ..RunRequest::new(gallery::require_name(self.experiment)?)
         })
     }
+}
+
+/// Reads the seconds in a request's `field` as a duration above 0.
+pub(super) fn positive_seconds(field: &str, seconds: f64) -> Result<Duration, Problem> {
+    let duration = Duration::try_from_secs_f64(seconds).ok().filter(|span| !span.is_zero());
+    duration.ok_or_else(|| Problem::field(field, format!("{seconds} s is not a valid time limit")))
 }
 
 /// `POST /api/runs`: starts a run.

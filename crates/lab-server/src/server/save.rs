@@ -9,6 +9,7 @@ use axum::Json;
 use axum::extract::rejection::JsonRejection;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use rumormill_core::Outcome;
 use rumormill_trace::RunFile;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -16,7 +17,8 @@ use serde_json::{Value, json};
 use super::Lab;
 use super::error::ApiError;
 use crate::run_manager::Found;
-use rumormill_experiment::{Experiment, Problem, Setup, Stop, Values, Written};
+use rumormill_experiment::{Experiment, Problem, Stop, Values, Written};
+use rumormill_run::setup_of;
 
 const NAME_MAX: usize = 60;
 
@@ -110,18 +112,15 @@ fn experiment(lab: &Lab, file: &RunFile, new: &New) -> Result<Written, ApiError>
     if let Some(title) = new.title.as_deref().map(str::trim).filter(|title| !title.is_empty()) {
         experiment.title = title.into();
     }
-    let time_limit = file.time_limit_s.and_then(|limit| Duration::try_from_secs_f64(limit).ok());
-    let setup = Setup {
-        parameters: file.parameters.clone(),
-        peers: file.peers,
-        topology: file.topology,
-        plan: file.plan.clone(),
-        stop: Stop {
-            targets_met: file.stop != "time-limit",
-            time_limit: time_limit.unwrap_or(Duration::from_secs(60)),
-        },
-        totals: std::collections::BTreeMap::new(),
-    };
+    let mut setup = setup_of(file);
+    if file.outcome == Some(Outcome::Stopped) && file.digest.is_some() && file.virtual_seconds > 0.0 {
+        // The saved run ends where this one was stopped. What had to hold only in the end was never due.
+        setup.stop =
+            Stop { targets_met: false, time_limit: Duration::from_nanos((file.virtual_seconds * 1e9).round() as u64) };
+        let mut properties = lab.workbench.protocol_of_run(file)?.properties();
+        properties.retain(|property| property.of != "the end" && file.checks.iter().any(|name| name == property.name));
+        experiment.check = properties.iter().map(|property| property.name.into()).collect();
+    }
     let values: Values =
         file.values.as_object().into_iter().flatten().map(|(name, value)| (name.clone(), value.clone())).collect();
     let by_hand = match file.by_hand {

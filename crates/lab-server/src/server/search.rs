@@ -6,7 +6,8 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};
 use axum::response::Response;
 use rumormill_core::MAX_PEERS;
-use rumormill_trace::{Part, Pattern, PatternError, RESULTS_MAX, Run, SearchQuery};
+use rumormill_core::explanation::Names;
+use rumormill_trace::{Logs, Part, Pattern, PatternError, RESULTS_MAX, Run, SearchQuery};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -43,9 +44,10 @@ pub(super) async fn search(
     Path(id): Path<String>,
     params: Result<Query<SearchParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
-    let query = parse_query(&params?.0)?;
+    let Query(params) = params?;
     lab.work(move |lab| {
         let run = lab.history.run(lab, &id)?;
+        let query = parse_query(&params, &Logs::host_names(&run))?;
         lab.history.answer(&run, &format!("search {query:?}"), || Ok(results_json(&run, &query)))
     })
     .await?
@@ -72,9 +74,9 @@ fn results_json(run: &Run, query: &SearchQuery) -> Value {
     })
 }
 
-fn parse_query(params: &SearchParams) -> Result<SearchQuery, ApiError> {
+fn parse_query(params: &SearchParams, hosts: &Names) -> Result<SearchQuery, ApiError> {
     let mut pattern = match given(&params.pattern) {
-        Some(text) => Pattern::parse(text).map_err(invalid_pattern)?,
+        Some(text) => Pattern::parse(text, hosts).map_err(invalid_pattern)?,
         None => Pattern::of(parse_attributes(params)?),
     };
     let peer = number("peer", &params.peer, 0..=MAX_PEERS)?;

@@ -55,9 +55,6 @@ pub(super) fn start_resolved(lab: &Lab, resolved: Resolved) -> Result<String, La
 }
 
 fn begin(lab: &Lab, run: &Arc<LiveRun>, resolved: Resolved) -> Result<(), LabStartError> {
-    let file = resolved.run_file();
-    run.view.lock().set_plan(&file.plan);
-    run.set_file(file);
     let handle = lab.workbench.start(resolved, Box::new(ViewObserver::new(Arc::clone(run))))?;
     run.view.lock().set_run(|line| {
         line.folder = handle.folder().map(|folder| folder.display().to_string());

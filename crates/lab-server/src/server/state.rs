@@ -16,7 +16,6 @@ use serde_json::{Value, json};
 use super::Lab;
 use super::error::ApiError;
 use super::recording_queries::{given, moment, number};
-use crate::rewind::RewindStartError;
 use crate::run_manager::Found;
 use crate::view::log::LogLine;
 
@@ -47,9 +46,7 @@ impl InspectedRun {
         let starting = || ApiError::conflict("the run is still starting").next("try again in a moment");
         let mut file = file.ok_or_else(starting)?;
         let view = found.view().lock();
-        if view.run().folder.is_some() {
-            file.name.clone_from(&view.run().name);
-        }
+        file.name = if view.run().folder.is_some() { view.run().name.clone() } else { id.into() };
         let end = match view.run().outcome {
             Some(_) => Instant::from_nanos((view.run().virtual_seconds * 1e9).round() as u64),
             None => view.clock(),
@@ -69,7 +66,8 @@ impl InspectedRun {
         id: &str,
         inspect: impl FnOnce(&mut dyn Rewind, Instant) -> Result<T, RewindError>,
     ) -> Result<T, ApiError> {
-        let rewind = lab.rewinds.open(id, &self.file, &lab.workbench)?;
+        let rewind = lab.rewinds.open(id, &self.file, &lab.workbench);
+        let rewind = rewind.map_err(|problem| ApiError::conflict(problem.to_string()))?;
         // Ignore poisoning: only protocol handlers can panic under this lock, and they run on a clone of the state.
         let mut rewind = rewind.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(inspect(&mut **rewind, self.latest)?)
@@ -99,6 +97,8 @@ pub(super) async fn state(
     };
     let seen = lab.work(move |lab| {
         let inspected = InspectedRun::of(lab, &id)?;
+        let is_unchanged = lab.workbench.require_recorded_modules(&inspected.file);
+        is_unchanged.map_err(|problem| ApiError::conflict(problem.to_string()))?;
         let state = |at| inspected.rewind(lab, &id, |run, latest| run.state(peer, at, latest));
         let seen = state(at);
         let At::Event(event) = at else { return seen };
@@ -217,16 +217,6 @@ impl From<RewindError> for ApiError {
                 Self::bad(error.to_string()).next("choose an event that sends, delivers or drops a message")
             }
             _ => Self::not_found(error.to_string()),
-        }
-    }
-}
-
-impl From<RewindStartError> for ApiError {
-    fn from(error: RewindStartError) -> Self {
-        let conflict = Self::conflict(error.to_string());
-        match error {
-            RewindStartError::NotSimulated { .. } => conflict.next("run the experiment as sim"),
-            _ => conflict,
         }
     }
 }

@@ -40,7 +40,7 @@ pub mod timeline;
 mod totals;
 
 use rumormill_core::Instant;
-use rumormill_core::plan::{Plan, Timed};
+use rumormill_core::plan::Plan;
 use rumormill_core::trace::{Event, EventId, Kind, POSITION, Sink};
 use rumormill_trace::{Messages, Mode, Operations};
 
@@ -240,11 +240,6 @@ impl View {
     /// Sets the run's plan, which is needed to attribute multi-peer faults to individual peers.
     pub fn set_plan(&mut self, plan: &Plan) {
         self.pauses.set(plan);
-    }
-
-    /// Registers a manual pause or resume, so that it can be attributed to individual peers. Other faults are ignored.
-    pub fn add_fault(&mut self, timed: &Timed) {
-        self.pauses.add(timed);
     }
 
     /// Makes later snapshots share their unchanged data with this view and with each other.

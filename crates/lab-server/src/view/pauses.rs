@@ -21,7 +21,7 @@ impl Pauses {
     }
 
     /// Inserts a fault, which must be later than all faults seen so far.
-    pub fn add(&mut self, timed: &Timed) {
+    fn add(&mut self, timed: &Timed) {
         let (paused, peers) = match &timed.fault {
             Fault::Pause { peers } => (true, peers),
             Fault::Resume { peers } => (false, peers),

@@ -22,8 +22,12 @@ fn parent(workbench: &Workbench, folder: &TempDir) -> (RunFile, Vec<Event>) {
     run(workbench, workbench.resolve(run_request).unwrap(), folder)
 }
 
-fn millis(millis: u64) -> Duration {
-    Duration::from_millis(millis)
+fn millis(millis: u64) -> At {
+    At::Time(Instant::ZERO + Duration::from_millis(millis))
+}
+
+fn setting(name: &str, value: Json) -> Change {
+    Change { values: [(name.to_string(), value)].into(), ..Change::default() }
 }
 
 #[test]
@@ -35,7 +39,8 @@ fn unchanged_branch_reproduces_parent_run() {
         resolved.run_request.threads = threads;
         let (branch, again) = run(&workbench, resolved, &folder);
         assert_eq!((&branch.digest, branch.outcome), (&file.digest, file.outcome), "{at} ms");
-        assert_eq!(branch.parent, Some(Parent { run: file.name.clone(), at_s: at as f64 / 1e3 }));
+        let Parent { run, at_s } = branch.parent.unwrap();
+        assert_eq!((run, (at_s * 1e3).round()), (file.name.clone(), at as f64));
         assert!(again == events, "{at} ms");
     }
 }
@@ -48,20 +53,51 @@ fn a_branch_diverges_at_the_requested_time() {
     let changes = [
         Change { faults: vec![Fault::Crash { peers: two() }], ..Change::default() },
         Change { faults: vec![Fault::Request { peers: two(), text: "sync".into() }], ..Change::default() },
-        Change { values: [("loss".to_string(), json!(0.0))].into(), ..Change::default() },
-        Change { values: [("messages".to_string(), json!("3"))].into(), ..Change::default() },
+        setting("loss", json!(0.5)),
     ];
     for change in changes {
-        let at = workbench.branch_time(&file, millis(2_000)).unwrap();
-        assert_eq!(at, millis(2_000));
-        let (branch, others) = run(&workbench, workbench.branch(&file, at, &change).unwrap(), &folder);
+        let at = Duration::from_millis(2_000);
+        let (branch, others) = run(&workbench, workbench.branch(&file, millis(2_000), &change).unwrap(), &folder);
         let before = events.iter().take_while(|event| event.time < Instant::ZERO + at).count();
         assert!(events[..before] == others[..before], "{change:?}");
         let first = &others[before];
         assert_eq!((first.kind, first.time), (rumormill_core::trace::Kind::Fault, Instant::ZERO + at), "{change:?}");
         assert_ne!(branch.digest, file.digest, "{change:?}");
-        assert_eq!((branch.by_hand, branch.plan.faults.len()), (1, file.plan.faults.len() + 1));
+        assert_eq!(branch.plan.faults[branch.plan.faults.len() - branch.by_hand as usize].at, at, "{change:?}");
     }
+}
+
+#[test]
+fn a_parameter_of_a_branch_takes_effect_or_is_refused() {
+    let (workbench, folder) = (workbench(), tempfile::tempdir().unwrap());
+    let values = [("peers".to_string(), json!(30)), ("messages".to_string(), json!("5"))].into();
+    let resolved = workbench.resolve(RunRequest { values, ..RunRequest::new("flood") }).unwrap();
+    let (file, _) = run(&workbench, resolved, &folder);
+    let branch = |name, value| workbench.branch(&file, millis(30), &setting(name, value));
+
+    let (lossy, _) = run(&workbench, branch("loss", json!(0.5)).unwrap(), &folder);
+    assert!(file.messages.dropped == 0 && lossy.messages.dropped > lossy.messages.sent / 4, "{:?}", lossy.messages);
+    let lossless = workbench.branch(&lossy, millis(31), &setting("loss", json!(0))).unwrap();
+    assert!(run(&workbench, lossless, &folder).0.messages.dropped < lossy.messages.dropped / 4);
+    let (narrow, _) = run(&workbench, branch("fanout", json!(2)).unwrap(), &folder);
+    assert_ne!(narrow.messages.sent, file.messages.sent);
+
+    let refusal = |name, value| branch(name, value).unwrap_err().to_string();
+    assert!(refusal("degree", json!(2)).starts_with("degree: it shapes the network"));
+    assert!(refusal("messages", json!("9")).starts_with("messages: each peer gets its value when it starts"));
+    assert!(refusal("durable", json!("yes")).starts_with("durable: from the branch point on"));
+    let offered: Vec<String> = changeable_parameters(&file).into_iter().map(|parameter| parameter.name).collect();
+    let is_offered = ["loss", "fanout", "degree", "peers"].map(|name| offered.iter().any(|it| it == name));
+    assert_eq!(is_offered, [true, true, false, false]);
+}
+
+#[test]
+fn a_run_that_does_not_repeat_cannot_be_branched() {
+    let (workbench, folder) = (workbench(), tempfile::tempdir().unwrap());
+    let (file, _) = parent(&workbench, &folder);
+    let other = RunFile { seed: file.seed + 1, ..file };
+    let error = workbench.branch(&other, millis(500), &Change::default()).unwrap_err().to_string();
+    assert!(error.contains("differs from its recording"), "{error}");
 }
 
 #[test]
@@ -82,17 +118,15 @@ fn an_invalid_branch_request_is_rejected_with_the_field_name() {
     let (file, _) = parent(&workbench, &folder);
     let error_of = |change: Change| workbench.branch(&file, millis(500), &change).unwrap_err().to_string();
     let fault = |fault| Change { faults: vec![Fault::Heal, fault], ..Change::default() };
-    let value = |name: &str, value| Change { values: [(name.to_string(), value)].into(), ..Change::default() };
     let crash = Fault::Crash { peers: Peers::Numbers(vec![11]) };
     assert!(error_of(fault(crash)).starts_with("faults[1].peers: peer 11 does not exist"));
     let request = Fault::Request { peers: Peers::All, text: "sing".into() };
     assert!(error_of(fault(request)).starts_with("faults[1].text: \"sing\" is not a request"));
-    assert!(error_of(value("peers", json!(7))).starts_with("peers: "), "{}", error_of(value("peers", json!(7))));
-    assert!(error_of(value("sync_every", json!("1s"))).starts_with("sync_every: the run has no such parameter"));
-    assert!(error_of(value("loss", json!("much"))).starts_with("loss: "));
-    assert!(
-        workbench.branch_time(&file, Duration::from_secs(1_000)).unwrap_err().to_string().starts_with("at: the run")
-    );
+    assert!(error_of(setting("peers", json!(7))).starts_with("peers: "), "{}", error_of(setting("peers", json!(7))));
+    assert!(error_of(setting("sync_every", json!("1s"))).starts_with("sync_every: the run has no such parameter"));
+    assert!(error_of(setting("loss", json!("much"))).starts_with("loss: "));
+    let late = workbench.branch(&file, millis(1_000_000), &Change::default());
+    assert!(late.unwrap_err().to_string().starts_with("at: the run"));
     let real = RunFile { mode: rumormill_trace::Mode::Processes, ..file.clone() };
     assert!(
         workbench.branch(&real, millis(500), &Change::default()).unwrap_err().to_string().contains("only a simulation")

@@ -20,7 +20,7 @@ const OUTPUTS: [&str; 3] = [super::EXTENSION, "log", "out"];
 
 /// The hash of each file, by its path from the program's folder. That of a mounted folder covers the names in it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Code(BTreeMap<String, String>);
+pub(crate) struct Code(BTreeMap<String, String>);
 
 /// The role of a folder, which decides which of its files count as code.
 #[derive(Clone, Copy, PartialEq)]
@@ -49,15 +49,8 @@ impl Scope {
 
 impl Code {
     pub fn of(experiment: &Experiment) -> io::Result<Self> {
-        let mut code = Self::default();
-        let Some(program) = experiment.program() else { return Ok(code) };
-        if program.kind != ProgramKind::Servers {
-            for root in import_roots(&program) {
-                code.add_folder(&program.folder, root, Scope::Modules);
-            }
-        } else if needs_folder(&program) {
-            code.add_folder(&program.folder, PathBuf::new(), Scope::Project);
-        }
+        let Some(program) = experiment.program() else { return Ok(Self::default()) };
+        let mut code = Self::of_program(&program);
         for source in Containers::of(experiment)?.mounts.into_values() {
             // Any other absolute path belongs to the machine, as `/proc` does.
             let source = source.strip_prefix(&program.folder).unwrap_or(&source);
@@ -66,6 +59,33 @@ impl Code {
             }
         }
         Ok(code)
+    }
+
+    /// Hashes a program's own files, without those that its containers mount.
+    pub fn of_program(program: &Program) -> Self {
+        let mut code = Self::default();
+        if program.kind != ProgramKind::Servers {
+            for root in import_roots(program) {
+                code.add_folder(&program.folder, root, Scope::Modules);
+            }
+        } else if needs_folder(program) {
+            code.add_folder(&program.folder, PathBuf::new(), Scope::Project);
+        }
+        code
+    }
+
+    /// Returns the hashes of a protocol's Python files. Servers have none, since their digest covers their state.
+    pub fn modules_of(program: &Program) -> BTreeMap<String, String> {
+        if program.kind == ProgramKind::Servers { BTreeMap::new() } else { Self::of_program(program).0 }
+    }
+
+    /// Returns one hash of all files.
+    pub fn hash(&self) -> String {
+        let mut all = blake3::Hasher::new();
+        for (path, hash) in &self.0 {
+            all.update(path.as_bytes()).update(hash.as_bytes());
+        }
+        all.finalize().to_string()
     }
 
     /// Adds the files in `root`, breadth first. An unreadable file is skipped, since hosts cannot read it either.

@@ -7,7 +7,7 @@
 mod agent;
 mod array;
 mod bundle;
-mod code;
+pub(crate) mod code;
 mod containers;
 mod images;
 mod job;

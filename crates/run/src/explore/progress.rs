@@ -48,6 +48,13 @@ pub enum Step<'a> {
     Table(&'a Table, &'a Masks),
 }
 
+/// Puts the fields of [`Step::Shrinking`] into words.
+#[must_use]
+pub fn shrinking_progress(seed: u64, tries: u32, was: Size, now: Size) -> String {
+    let Size { faults, .. } = now;
+    format!("seed {seed} failed; shrinking: {faults} of {} faults and operations left after {tries} runs", was.faults)
+}
+
 /// The first failing run of a cause, as it was found.
 pub(super) struct Unshrunk {
     pub(super) size: Size,

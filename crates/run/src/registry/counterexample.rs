@@ -37,7 +37,7 @@ struct NamedProtocol {
 
 impl Workbench {
     /// If `name` is the path of an experiment, a Python protocol or a saved counterexample, adds it to the gallery.
-    /// TablePlan such a file can execute a program, so `name` must come from the user.
+    /// Opening such a file can execute a program, so `name` must come from the user.
     ///
     /// # Errors
     /// When a counterexample is invalid, or its protocol cannot be found or started.
@@ -79,6 +79,12 @@ impl Workbench {
         let mut experiment = Experiment::of_saved(path, &name, protocol.program(), check, seed, &setup)?;
         if let Some(version) = case.version.as_ref().and_then(|version| version.lines().next()) {
             experiment.source = format!("{}# {SAVED_BY}{version}\n", experiment.source).into();
+        }
+        // Only the experiment file of a failure says which parameters are fixed.
+        if let Ok(beside) = self.gallery.find(&path.with_extension("star").to_string_lossy()) {
+            for parameter in &mut experiment.parameters {
+                parameter.is_fixed = beside.parameter(&parameter.name).is_some_and(|declared| declared.is_fixed);
+            }
         }
         Ok((experiment, setup))
     }

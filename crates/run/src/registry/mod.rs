@@ -5,6 +5,8 @@ mod counterexample;
 mod lookup;
 pub(crate) mod own_projects;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod pack_listing;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub(crate) mod packed;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub(crate) mod packing;

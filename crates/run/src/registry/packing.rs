@@ -8,7 +8,7 @@ use std::io::{self, BufWriter};
 use std::path::{Path, PathBuf};
 
 use rumormill_core::{Instant, Outcome};
-use rumormill_experiment::{Experiment, Problem, Problems, Program, ProgramKind, Secrets};
+use rumormill_experiment::{Experiment, Problem, Problems, Program, Secrets};
 use rumormill_images::{Cache, Entry, Kind, write_image};
 use rumormill_sim::Report;
 use rumormill_supervisor::{PROJECT, Use};
@@ -20,7 +20,7 @@ use super::{Checked, Runnable};
 use crate::{Resolved, Workbench};
 
 /// The names of the folders in which a project keeps third-party packages.
-pub const PACKAGES: [&str; 2] = ["site-packages", "node_modules"];
+pub(super) const PACKAGES: [&str; 2] = ["site-packages", "node_modules"];
 
 /// The contents of a pack that has yet to be written, so that the user can review them.
 pub struct Packing {
@@ -35,7 +35,7 @@ pub struct Packing {
     pub secret_variables: Vec<String>,
     /// The credential files that the hosts read, relative to the receiver's folder. These are packed only on request.
     pub credential_files: Vec<PathBuf>,
-    includes_secrets: bool,
+    pub(super) includes_secrets: bool,
     /// The experiment's folder.
     folder: PathBuf,
     /// The entries of the archive, by their paths in a host.
@@ -125,7 +125,7 @@ impl Workbench {
 
 /// Returns an experiment's program, if that runs on simulated hosts.
 fn packable_program(experiment: &Experiment) -> Option<Program> {
-    experiment.program().filter(|program| matches!(program.kind, ProgramKind::Servers | ProgramKind::Maelstrom))
+    experiment.program().filter(Program::has_hosts)
 }
 
 /// Runs a saved failure and returns its report. A run that passes is an error.

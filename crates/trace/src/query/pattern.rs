@@ -2,16 +2,18 @@
 //!
 //! ```text
 //! search  = part [ "then" part | "not followed by" part ] [ "within" span ] [ "on" ( "the same peer" | "any peer" ) ]
-//! part    = [ kind ] [ name ] { text } [ "peer" number ]        at least one of them
+//! part    = [ kind ] [ name ] { text } [ "peer" ( number | host ) ]        at least one of them
 //! ```
 //!
 //! Examples: `sent push then delivered digest within 500ms on the same peer` and
 //! `crashed not followed by restarted within 2s`. Without "on", both events must be on the same peer.
 
+use std::collections::HashSet;
 use std::fmt;
 use std::time::Duration;
 
-use rumormill_core::trace::Kind;
+use rumormill_core::explanation::Names;
+use rumormill_core::trace::{EventId, Kind};
 
 use crate::batch::EventRef;
 
@@ -52,7 +54,7 @@ pub struct Follow {
 pub struct Part {
     /// Its kind.
     pub kind: Option<Kind>,
-    /// Its name.
+    /// Its name, ignoring ASCII case.
     pub name: Option<String>,
     /// Substrings that must all occur in the event's name or text, ignoring ASCII case. For a `Related` event, a number
     /// must exactly match one of the listed peers.
@@ -89,17 +91,17 @@ impl Pattern {
         Self { first, second: None }
     }
 
-    /// Parses a pattern.
+    /// Parses a pattern, in which a peer may have its name among `hosts`.
     ///
     /// # Errors
     /// When the pattern is too long or has a syntax error.
-    pub fn parse(text: &str) -> Result<Self, PatternError> {
+    pub fn parse(text: &str, hosts: &Names) -> Result<Self, PatternError> {
         if text.len() > PATTERN_BYTES_MAX {
             let why = format!("the pattern has {} bytes, and the limit is {PATTERN_BYTES_MAX}", text.len());
             return Err(PatternError { column: 1, why });
         }
         let tokens = tokens(text)?;
-        let mut parser = Parser { tokens: &tokens, next: 0, end: text.chars().count() as u32 + 1 };
+        let mut parser = Parser { tokens: &tokens, hosts, next: 0, end: text.chars().count() as u32 + 1 };
         let pattern = parser.pattern()?;
         match parser.peek() {
             None => Ok(pattern),
@@ -109,14 +111,39 @@ impl Pattern {
 }
 
 impl Part {
-    /// Whether the event matches.
-    pub(super) fn matches(&self, event: &EventRef<'_>) -> bool {
-        let is = |peer: u64, wanted: u32| peer == u64::from(wanted);
-        self.kind.is_none_or(|kind| event.kind == kind)
-            && self.peer.is_none_or(|peer| is(event.peer.0, peer))
-            && self.other.is_none_or(|peer| event.other.is_some_and(|other| is(other.0, peer)))
-            && self.name.as_deref().is_none_or(|name| event.name == name)
-            && self.texts.iter().all(|text| has(event, text))
+    /// Whether the part looks for a text in messages that arrive or are lost. Only the event that sends one has that.
+    pub(super) fn reads_sends(&self) -> bool {
+        matches!(self.kind, Some(Kind::Delivered | Kind::Dropped)) && !self.texts.is_empty()
+    }
+}
+
+/// Tests the events of one scan against a part.
+pub(super) struct Matcher<'a> {
+    part: &'a Part,
+    /// The events so far that have sent a message with the part's texts.
+    sends: HashSet<EventId>,
+}
+
+impl<'a> Matcher<'a> {
+    pub(super) fn new(part: &'a Part) -> Self {
+        Self { part, sends: HashSet::new() }
+    }
+
+    /// Whether the next event matches.
+    pub(super) fn matches(&mut self, event: &EventRef<'_>) -> bool {
+        let part = self.part;
+        if event.kind == Kind::Sent && part.reads_sends() && self.has_texts(event) {
+            self.sends.insert(event.id);
+        }
+        part.kind.is_none_or(|kind| event.kind == kind)
+            && part.peer.is_none_or(|peer| event.peer.0 == u64::from(peer))
+            && part.other.is_none_or(|peer| event.other.is_some_and(|other| other.0 == u64::from(peer)))
+            && part.name.as_deref().is_none_or(|name| event.name.eq_ignore_ascii_case(name))
+            && (self.has_texts(event) || event.cause.is_some_and(|sent| self.sends.contains(&sent)))
+    }
+
+    fn has_texts(&self, event: &EventRef<'_>) -> bool {
+        self.part.texts.iter().all(|text| has(event, text))
     }
 }
 
@@ -178,6 +205,7 @@ const KEYWORDS: [&str; 4] = ["then", "not", "within", "on"];
 
 struct Parser<'a> {
     tokens: &'a [Token],
+    hosts: &'a Names,
     next: usize,
     /// The column after the last character.
     end: u32,
@@ -223,7 +251,7 @@ impl<'a> Parser<'a> {
                     return Err(self.wrong("only one peer"));
                 }
                 self.next += 1;
-                part.peer = Some(self.number()?);
+                part.peer = Some(self.peer()?);
                 continue;
             } else if let Some(kind) =
                 Kind::from_name(&token.text).filter(|_| part.kind.is_none() && part.name.is_none())
@@ -250,11 +278,15 @@ impl<'a> Parser<'a> {
         PatternError { column: first.column, why }
     }
 
-    fn number(&mut self) -> Result<u32, PatternError> {
-        let number = self.peek().and_then(|token| token.text.parse().ok());
-        let number = number.ok_or_else(|| self.wrong("a peer number"))?;
+    fn peer(&mut self) -> Result<u32, PatternError> {
+        let word = self.peek().map_or("", |token| &token.text);
+        let named = self.hosts.iter().find(|(_, name)| *name == word).map(|(peer, _)| peer as u32);
+        let Some(peer) = named.or(word.parse().ok()) else {
+            let hosts: String = self.hosts.iter().map(|(_, name)| format!(" or {name}")).collect();
+            return Err(self.wrong(&format!("a peer number{hosts}")));
+        };
         self.next += 1;
-        Ok(number)
+        Ok(peer)
     }
 
     fn span(&mut self) -> Result<Duration, PatternError> {
@@ -321,23 +353,27 @@ mod tests {
     use proptest::prelude::*;
 
     fn error(text: &str) -> (u32, String) {
-        let error = Pattern::parse(text).unwrap_err();
+        let error = Pattern::parse(text, &Default::default()).unwrap_err();
         (error.column, error.why)
     }
 
     #[test]
     fn patterns_are_parsed_into_their_parts() {
-        let pattern = Pattern::parse(EXAMPLE).unwrap();
+        let pattern = Pattern::parse(EXAMPLE, &Default::default()).unwrap();
         assert_eq!((pattern.first.kind, pattern.first.name.as_deref()), (Some(Kind::Sent), Some("push")));
         let follow = pattern.second.unwrap();
         assert_eq!((follow.part.kind, follow.part.name.as_deref()), (Some(Kind::Delivered), Some("digest")));
         assert_eq!((follow.within, follow.is_absent), (Some(Duration::from_millis(500)), false));
-        let lost = Pattern::parse("crashed peer 3 not followed by \"up \\\"again\\\"\" within 1m on any peer").unwrap();
+        let lost = Pattern::parse(
+            "crashed peer 3 not followed by \"up \\\"again\\\"\" within 1m on any peer",
+            &Default::default(),
+        )
+        .unwrap();
         assert_eq!((lost.first.peer, lost.first.name.clone()), (Some(3), None));
         let follow = lost.second.unwrap();
         assert!(follow.is_absent && follow.on_any_peer);
         assert_eq!(follow.part.texts, ["up \"again\""]);
-        assert_eq!(Pattern::parse("push").unwrap().first.name.as_deref(), Some("push"));
+        assert_eq!(Pattern::parse("push", &Default::default()).unwrap().first.name.as_deref(), Some("push"));
     }
 
     #[test]
@@ -367,8 +403,8 @@ mod tests {
             ], 0..14)
         ) {
             let text = words.join(" ");
-            match Pattern::parse(&text) {
-                Ok(pattern) => prop_assert_eq!(Pattern::parse(&pattern.to_string()).unwrap(), pattern),
+            match Pattern::parse(&text, &Default::default()) {
+                Ok(pattern) => prop_assert_eq!(Pattern::parse(&pattern.to_string(), &Default::default()).unwrap(), pattern),
                 Err(error) => prop_assert!((1..=text.chars().count() as u32 + 1).contains(&error.column)),
             }
         }

@@ -7,7 +7,7 @@ use rumormill_core::Instant;
 use rumormill_core::time::nanos;
 use rumormill_core::trace::{Event, EventId};
 
-use super::pattern::{Follow, Part, Pattern};
+use super::pattern::{Follow, Matcher, Pattern};
 use super::{count, each};
 use crate::batch::EventRef;
 use crate::segment::Projection;
@@ -87,7 +87,13 @@ impl Run {
         search.cursor = since.and(query.after);
         let from = since.unwrap_or_default().max(query.from.unwrap_or_default());
         let (mut scanned, mut is_cut) = (0, false);
-        each(self, query.projection(), from, |event| {
+        let Pattern { first, second } = &query.pattern;
+        let reads_sends = first.reads_sends() || second.as_ref().is_some_and(|follow| follow.part.reads_sends());
+        each(self, query.projection(), if reads_sends { Instant::ZERO } else { from }, |event| {
+            if event.time < from {
+                search.skip(event);
+                return ControlFlow::Continue(());
+            }
             if query.to.is_some_and(|to| event.time > to) {
                 return ControlFlow::Break(());
             }
@@ -119,8 +125,10 @@ impl Run {
 type Hit = ((EventId, Instant), Option<(EventId, Instant)>);
 
 struct Search<'a> {
-    first: &'a Part,
+    first: Matcher<'a>,
     follow: Option<&'a Follow>,
+    /// The matcher for the part of `follow`.
+    second: Option<Matcher<'a>>,
     cause: Option<EventId>,
     /// The pagination cursor from the previous page of results. Cleared once the scan has passed that event.
     cursor: Option<EventId>,
@@ -151,8 +159,9 @@ impl<'a> Search<'a> {
     fn new(query: &'a SearchQuery) -> Self {
         let Pattern { first, second } = &query.pattern;
         Self {
-            first,
+            first: Matcher::new(first),
             follow: second.as_ref(),
+            second: second.as_ref().map(|follow| Matcher::new(&follow.part)),
             cause: query.cause,
             cursor: None,
             found: Vec::new(),
@@ -160,6 +169,14 @@ impl<'a> Search<'a> {
             left: 0,
             open: HashMap::new(),
             last: None,
+        }
+    }
+
+    /// Shows the matchers an event from before the searched times.
+    fn skip(&mut self, event: &EventRef<'_>) {
+        self.first.matches(event);
+        if let Some(second) = &mut self.second {
+            second.matches(event);
         }
     }
 
@@ -191,9 +208,10 @@ impl<'a> Search<'a> {
 
     /// If `event` matches the second part of the pattern, resolves the pending matches that it follows.
     fn follow(&mut self, event: &EventRef<'_>) {
-        let Some(follow) = self.follow.filter(|follow| follow.part.matches(event)) else {
+        let (Some(follow), Some(second)) = (self.follow, &mut self.second) else { return };
+        if !second.matches(event) {
             return;
-        };
+        }
         let Some(open) = self.open.get_mut(&key(follow, event)) else { return };
         let (left, waiting) = (self.left, &mut self.waiting);
         open.retain(|&number| {

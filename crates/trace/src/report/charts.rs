@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use super::formatting::{count, seconds, short};
 use crate::export::xml;
+use crate::formatting::{count, seconds, short};
 use crate::{Histogram, Metrics};
 
 const WIDTH: f64 = 440.0;

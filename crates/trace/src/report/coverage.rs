@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::charts::growth;
-use super::formatting::count;
 use crate::export::xml;
+use crate::formatting::count;
 
 /// The most names that a page lists for one file.
 const NAMES_MAX: usize = 20_000;

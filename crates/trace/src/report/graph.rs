@@ -7,8 +7,8 @@ use std::fmt::Write;
 use rumormill_core::escape::xml;
 use rumormill_core::explanation::Names;
 
-use super::formatting::count;
 use crate::Link;
+use crate::formatting::count;
 
 /// Maximum number of peers that are drawn individually. More are drawn as a heat map.
 const PEERS_MAX: u64 = 200;

@@ -4,7 +4,6 @@ mod charts;
 mod coverage;
 mod failure;
 mod findings;
-mod formatting;
 mod graph;
 mod plots;
 mod rerun;
@@ -19,13 +18,13 @@ use rumormill_core::trace::{Kind, LABEL};
 
 use crate::batch::{Batch, EventRef};
 use crate::export::xml;
+use crate::formatting::{bytes, count, seconds};
 use crate::scan::Scan;
 use crate::summary::{Summary, Tally};
 use crate::{Link, Meter, Metrics, Run, RunFile, State};
 pub use coverage::{CoverageCurve, UnreachedFunctions};
 pub use failure::Explanation;
 pub use findings::{Finding, Suite, Trend, junit};
-use formatting::{bytes, count, seconds};
 pub(crate) use rerun::read_embedded;
 pub use search::{SearchPage, SearchRow};
 

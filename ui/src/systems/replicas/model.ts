@@ -22,6 +22,9 @@ export interface Cell {
   executed: number;
 }
 
+/** The service states other than online. A replica reports each as a gauge. */
+const SWITCHED_OFF = ["offline", "overloaded", "isolated"] as const;
+
 /** The progress of one replica. */
 export interface Row {
   peer: number;
@@ -32,7 +35,7 @@ export interface Row {
   /** Size of the replica's call table, or null if not reported. */
   calls: number | null;
   /** The last reported service state. */
-  service: "online" | "offline" | "overloaded";
+  service: "online" | (typeof SWITCHED_OFF)[number];
   /** Whether the replica has reported nothing since it started. */
   silent: boolean;
   /** False for a spare or a removed replica. */
@@ -123,11 +126,7 @@ function rowOf(
   streams: readonly UpdateStream[],
 ): Row {
   const cells = streams.map(({ slot }) => cellOf(values, slot));
-  const service = values.get("offline")
-    ? "offline"
-    : values.get("overloaded")
-      ? "overloaded"
-      : "online";
+  const service = SWITCHED_OFF.find((state) => values.get(state)) ?? "online";
   return {
     ...{ peer, cells, service, silent: values.size === 0 },
     ...{ log: values.get("log") ?? null, calls: values.get("calls") ?? null },

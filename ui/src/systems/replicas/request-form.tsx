@@ -79,7 +79,7 @@ export function RequestForm({ model, replicas }: Props) {
             type="submit"
             class="act"
             data-testid="asking-apply"
-            disabled={busy.value}
+            aria-disabled={busy.value}
             title={
               now.can === "branch" ? "Add the request to a branch that starts at the cursor" : ""
             }

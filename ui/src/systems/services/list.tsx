@@ -1,7 +1,7 @@
 // The left panel's list of local services, with a form to add one that is not discovered automatically.
 
 import { useState } from "preact/hooks";
-import { LabError } from "../../api/client";
+import { sentenceOf } from "../../api/client";
 import { showError } from "../../frame/toast";
 import { go, route } from "../../state/route";
 import { services as api, type ServiceInfo, type ServiceKind } from "./api";
@@ -80,7 +80,7 @@ function RemoveButton({ address }: { address: string }) {
     try {
       await api.forget(address);
     } catch (error) {
-      showError(error instanceof LabError ? error.sentence : String(error));
+      showError(sentenceOf(error));
     }
     await loadServices();
   };
@@ -126,7 +126,7 @@ function WatchService() {
       setText("");
       void loadServices();
     } catch (error) {
-      setProblem(error instanceof LabError ? error.sentence : String(error));
+      setProblem(sentenceOf(error));
     }
   };
   return (

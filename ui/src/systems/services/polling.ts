@@ -1,7 +1,7 @@
 // Polls a service through the lab once per second while the page is visible.
 
 import { useEffect, useState } from "preact/hooks";
-import { LabError } from "../../api/client";
+import { LabError, sentenceOf } from "../../api/client";
 import type { StatusReply } from "./api";
 
 const EVERY_MS = 1000;
@@ -95,7 +95,7 @@ function startPolling<Report, Now>(
     } catch (error) {
       if (stop.signal.aborted) return true;
       history.pause();
-      const why = error instanceof LabError ? error.sentence : String(error);
+      const why = sentenceOf(error);
       const isBadRequest = error instanceof LabError && error.status >= 400 && error.status < 500;
       update(
         isBadRequest ? { problem: why } : { answers: false, why, since: known.since ?? began },

@@ -3,7 +3,7 @@
 import { post, request } from "../../api/client";
 import type { StatusReply } from "../services/api";
 
-export type Availability = "online" | "offline" | "overloaded";
+export type Availability = "online" | "offline" | "overloaded" | "isolated";
 
 /** A replica's position in one update stream: the number of updates received and executed. */
 export interface StreamStatus {

@@ -35,6 +35,7 @@ export type DisplayStatus =
   | "spare"
   | "offline"
   | "overloaded"
+  | "isolated"
   | "catching up"
   | "out of touch"
   | "stopped"

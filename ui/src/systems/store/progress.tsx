@@ -1,7 +1,6 @@
 // The table of a store's replicas: progress, availability and spares.
 
-import { useState } from "preact/hooks";
-import { LabError } from "../../api/client";
+import { sentenceOf } from "../../api/client";
 import { showError } from "../../frame/toast";
 import { columnsOf, StreamCells, StreamHeaders } from "../replicas/streams";
 import { services } from "../services/state";
@@ -129,18 +128,16 @@ const SERVICES: [Availability, string, string][] = [
   ["online", "Online", "Serves calls"],
   ["offline", "Offline", "Serves no calls, but still gossips"],
   ["overloaded", "Overloaded", "Rejects calls as overloaded"],
+  ["isolated", "Isolated", "Is cut off from the other replicas"],
 ];
 
 function Switch({ address, row, refresh, live }: Props & { row: StoreRow }) {
-  const [busy, setBusy] = useState(false);
   const change = async (service: Availability) => {
-    setBusy(true);
     try {
       await api.switch(address, row.peer, service);
     } catch (error) {
-      showError(error instanceof LabError ? error.sentence : String(error));
+      showError(sentenceOf(error));
     }
-    setBusy(false);
     refresh();
   };
   return (
@@ -153,7 +150,7 @@ function Switch({ address, row, refresh, live }: Props & { row: StoreRow }) {
           data-text={text}
           data-testid={`replica-${row.peer}-${service}`}
           aria-pressed={row.reached && row.service === service}
-          disabled={busy || !row.reached || !live}
+          disabled={!row.reached || !live}
           onClick={() => void change(service)}
         >
           {text}

@@ -8,7 +8,7 @@ import type { StoreRow } from "./model";
 /** Labels for the states whose internal name is not the standard term. */
 const LABELS: Partial<Record<StoreRow["state"], string>> = {
   "not reached": "unreachable",
-  "out of touch": "isolated",
+  "out of touch": "lease expired",
   stopped: "blocked",
 };
 
@@ -24,7 +24,9 @@ export function statusText({ state }: StoreRow): string {
 export function detailText(row: StoreRow, now: number, primary: number | null): string {
   const parts = row.peer === primary ? ["primary"] : [];
   if (!row.reached)
-    parts.push(row.seen === null ? "never seen" : `last seen ${ago(now - row.seen)}`);
+    parts.push(row.seen === null ? "no answer" : `last seen ${ago(now - row.seen)}`);
+  else if (row.state === "offline") parts.push("rejects calls, but gossips");
+  else if (row.state === "isolated") parts.push("does not gossip");
   else if (row.behind > 0) parts.push(`${plural(row.behind, "update")} behind`);
   else if (row.state === "stopped") parts.push("waiting at a barrier");
   else if (row.fenced || row.state === "out of touch") parts.push("rejects calls");
@@ -51,6 +53,7 @@ export function describeChanges(
 }
 
 function changeSentence({ peer, state }: StoreRow): string {
+  if (state === "out of touch") return `The lease of replica ${peer} has expired.`;
   return `Replica ${peer} is ${state === "spare" ? "a spare" : (LABELS[state] ?? state)}.`;
 }
 

@@ -1,6 +1,6 @@
 // The table of each replica's recent rates and its log, session and waiting-call counts.
 
-import { LabError } from "../../api/client";
+import { sentenceOf } from "../../api/client";
 import { showError, showToast } from "../../frame/toast";
 import { exact } from "../../text/format";
 import { stores } from "./api";
@@ -119,7 +119,7 @@ function Gossip({ address, row, refresh, live }: Omit<Props, "now"> & { row: Sto
       await stores.gossip(address, row.peer);
       showToast(`Replica ${row.peer} sent gossip to the other replicas.`);
     } catch (error) {
-      showError(error instanceof LabError ? error.sentence : String(error));
+      showError(sentenceOf(error));
     }
     refresh();
   };

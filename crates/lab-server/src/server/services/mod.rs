@@ -43,7 +43,7 @@ impl Default for ServiceOptions {
 }
 
 /// A service that the user added by address.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NamedService {
     /// The kind of service.
     pub kind: ServiceKind,
@@ -55,6 +55,8 @@ pub struct NamedService {
 pub(super) struct Services {
     announced: Vec<PathBuf>,
     named: Mutex<Vec<NamedService>>,
+    /// The file that keeps `named` for the next lab.
+    file: PathBuf,
 }
 
 #[derive(Serialize)]
@@ -70,8 +72,19 @@ struct ServiceEntry {
 }
 
 impl Services {
-    pub fn new(options: ServiceOptions) -> Self {
-        Self { announced: options.announced, named: Mutex::new(options.named) }
+    pub fn new(options: ServiceOptions, file: PathBuf) -> Self {
+        let stored = std::fs::read(&file).unwrap_or_default();
+        let mut named: Vec<NamedService> = serde_json::from_slice(&stored).unwrap_or_default();
+        named.retain(|stored| options.named.iter().all(|given| given.address != stored.address));
+        named.truncate(NAMED_MAX);
+        named.extend(options.named);
+        Self { announced: options.announced, named: Mutex::new(named), file }
+    }
+
+    fn store(&self, named: &[NamedService]) {
+        if let Err(error) = crate::store(&self.file, &named) {
+            tracing::warn!("the added services are lost when the lab exits: {}: {error}", self.file.display());
+        }
     }
 
     /// Lists the announced services, then the manually added ones.
@@ -86,15 +99,13 @@ impl Services {
 
     fn name(&self, new: NamedService) -> Result<(), ApiError> {
         let mut named = self.named.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) = named.iter_mut().find(|known| known.address == new.address) {
-            *known = new;
-            return Ok(());
-        }
+        named.retain(|known| known.address != new.address);
         if named.len() >= NAMED_MAX {
             let full = format!("the limit of {NAMED_MAX} watched services is reached");
             return Err(ApiError::conflict(full).next("stop watching one first"));
         }
         named.push(new);
+        self.store(&named);
         Ok(())
     }
 
@@ -106,6 +117,7 @@ impl Services {
             let message = format!("{at} was not added manually: it was discovered, or is not watched");
             return Err(ApiError::conflict(message));
         }
+        self.store(&named);
         Ok(())
     }
 }

@@ -75,7 +75,7 @@ proptest! {
         steps in steps(), segments in 1_usize..4, part in 0..PARTS.len(), limit in 1_usize..20, from in 0_u64..300,
     ) {
         let (_runs, run, events) = recorded(&generate(&steps, 1), segments);
-        let mut query = SearchQuery::new(Pattern::parse(PARTS[part]).unwrap());
+        let mut query = SearchQuery::new(Pattern::parse(PARTS[part], &Default::default()).unwrap());
         (query.limit, query.from) = (limit, Some(Instant::from_nanos(from)));
         let expected = events.iter().filter(|event| matches(part, event) && event.time.as_nanos() >= from);
         let expected: Vec<_> = expected.map(|event| (event.id, None)).collect();
@@ -90,16 +90,16 @@ proptest! {
         let (_runs, run, events) = recorded(&generate(&steps, 1), segments);
         let pattern = Pattern {
             second: Some(Follow {
-                part: Pattern::parse(PARTS[second]).unwrap().first,
+                part: Pattern::parse(PARTS[second], &Default::default()).unwrap().first,
                 is_absent,
                 within: within.map(Duration::from_nanos),
                 on_any_peer: any,
             }),
-            ..Pattern::parse(PARTS[first]).unwrap()
+            ..Pattern::parse(PARTS[first], &Default::default()).unwrap()
         };
         let mut expected = followed(&events, first, second, within, any);
         expected.retain(|(_, second)| second.is_none() == is_absent);
-        prop_assert_eq!(Pattern::parse(&pattern.to_string()).unwrap(), pattern.clone());
+        prop_assert_eq!(Pattern::parse(&pattern.to_string(), &Default::default()).unwrap(), pattern.clone());
         let query = SearchQuery { limit, ..SearchQuery::new(pattern) };
         prop_assert_eq!(page_by_page(&run, query), expected);
     }
@@ -123,7 +123,8 @@ fn a_number_in_a_search_matches_whole_peer_numbers_in_related_events() {
         event
     };
     let (_runs, run, _) = recorded(&[knows(1, 1, "17 3 40"), knows(2, 1, "170 13"), knows(3, 1, "")], 1);
-    let found = |search: &str| ids(&run.search(&SearchQuery::new(Pattern::parse(search).unwrap()))).len();
+    let found =
+        |search: &str| ids(&run.search(&SearchQuery::new(Pattern::parse(search, &Default::default()).unwrap()))).len();
     assert_eq!((found("related finger \"17\""), found("related \"3\""), found("related finger \"7\"")), (1, 1, 0));
 }
 
@@ -135,7 +136,32 @@ fn a_stored_violation_is_found_by_the_current_name_of_its_property() {
         event
     };
     let (_runs, run, _) = recorded(&[named(1, Kind::Note), named(2, Kind::Violated)], 1);
-    let found = |search: &str| ids(&run.search(&SearchQuery::new(Pattern::parse(search).unwrap()))).len();
+    let found =
+        |search: &str| ids(&run.search(&SearchQuery::new(Pattern::parse(search, &Default::default()).unwrap()))).len();
     assert_eq!((found("violated journals_differ"), found("violated state_machine_safety")), (0, 1));
     assert_eq!(found("note state_machine_safety"), 0);
+}
+
+#[test]
+fn a_search_knows_hosts_by_name_and_deliveries_by_their_message() {
+    let event = |peer: u32, nanos, kind, text: &str| {
+        let mut event = Event::new(EventId::new(peer, nanos), Instant::from_nanos(nanos), PeerId(peer.into()), kind);
+        (event.name, event.text) = ("Data".into(), text.into());
+        event
+    };
+    let mut events =
+        [event(2, 1, Kind::Sent, "SADD set 6"), event(1, 5, Kind::Delivered, ""), event(1, 6, Kind::Delivered, "")];
+    events[1].cause = Some(events[0].id);
+    let (_runs, run, _) = recorded(&events, 1);
+    let mut hosts = rumormill_core::explanation::Names::default();
+    hosts.insert(1_u32, "redis");
+    let found = |search: &str| {
+        let mut query = SearchQuery::new(Pattern::parse(search, &hosts).unwrap());
+        query.from = Some(Instant::from_nanos(3));
+        ids(&run.search(&query))
+    };
+    assert_eq!(found("delivered \"SADD\""), [(events[1].id, None)]);
+    assert_eq!(found("delivered data peer redis").len(), 2);
+    let unknown = Pattern::parse("crashed peer db", &hosts).unwrap_err();
+    assert_eq!(unknown.why, "expected a peer number or redis, not \"db\"");
 }

@@ -12,8 +12,8 @@ use rumormill_core::explanation::{Explanation as Story, Names};
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Outcome};
 
-use super::formatting::seconds;
 use crate::export::xml;
+use crate::formatting::seconds;
 use crate::{Operation, Run, RunFile, Violation};
 use diagram::Diagram;
 use select::Evidence;
@@ -71,8 +71,9 @@ fn explain(run: &Run, violation: &Violation, is_first: bool) -> Explanation {
         evidence.turning_fault = explanation::turning_fault(story, run);
     }
     let until_s = witness_end(violation, &evidence).unwrap_or(violation.at_s);
-    let views =
+    let mut views =
         Views::of(run.events().flatten(), &evidence.peers, until_s).with_causes(run).with_names(&evidence.names);
+    views.add_last_roles(story.as_ref().map_or(&[], |story| &story.steps), until_s);
     // Where a violation cites operations, the diagram stresses one of those instead.
     if evidence.operations.is_empty() {
         let steps = story.as_ref().map(|story| story.steps.as_slice()).unwrap_or_default();

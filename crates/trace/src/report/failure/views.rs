@@ -124,6 +124,16 @@ impl Views {
         self.logs.values().flatten().flat_map(|(_, log)| &log.truncations)
     }
 
+    /// Adds the roles that the steps at `until_s` took. A run can end before such a step's notes are durable.
+    pub fn add_last_roles(&mut self, steps: &[rumormill_core::explanation::Step], until_s: f64) {
+        for step in steps.iter().filter(|step| (step.time.as_secs_f64() - until_s).abs() < 0.5e-9) {
+            let change = step.changes.iter().find(|change| change.path.strip_prefix("view.") == Some(ROLE));
+            if let Some(role) = change.and_then(|change| change.after.clone()) {
+                self.roles.insert(step.peer.into(), role);
+            }
+        }
+    }
+
     /// Looks up the events that caused the log truncations, for [`Views::quotes`].
     pub fn with_causes(mut self, run: &Run) -> Self {
         self.causes = run.find(&self.truncations().filter_map(|(note, _)| note.cause).collect::<Vec<_>>());

@@ -1,7 +1,7 @@
 // The table of a Compose file's search: what each fault does to each service.
 
 import { useState } from "preact/hooks";
-import type { FaultRow, FaultTable } from "../api/analysis";
+import type { FaultRow, FaultTable } from "../api/jobs";
 import { outOf, plural } from "../text/format";
 import "../../../crates/trace/src/report/effects.css";
 

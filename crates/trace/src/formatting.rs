@@ -1,7 +1,8 @@
 //! Human-readable formatting of numbers.
 
 /// Formats a count with thousands separators.
-pub(super) fn count(count: u64) -> String {
+#[must_use]
+pub fn count(count: u64) -> String {
     let digits = count.to_string();
     let mut text = String::with_capacity(digits.len() * 4 / 3);
     for (index, digit) in digits.char_indices() {
@@ -13,18 +14,25 @@ pub(super) fn count(count: u64) -> String {
     text
 }
 
+/// Formats a count with its noun, given in the singular: `1 peer`, `2 peers`.
+#[must_use]
+pub fn plural(number: u64, one: &str) -> String {
+    format!("{} {one}{}", count(number), if number == 1 { "" } else { "s" })
+}
+
 /// Formats a time with three significant digits.
-pub(super) fn seconds(seconds: f64) -> String {
+pub(crate) fn seconds(seconds: f64) -> String {
     scaled(seconds, "s", &[(1.0, ""), (1e-3, "m"), (1e-6, "µ"), (1e-9, "n")])
 }
 
 /// Formats a size with three significant digits.
-pub(super) fn bytes(bytes: u64) -> String {
+#[must_use]
+pub fn bytes(bytes: u64) -> String {
     if bytes < 1000 { format!("{bytes} B") } else { scaled(bytes as f64, "B", &LARGE) }
 }
 
 /// Formats a short axis label.
-pub(super) fn short(number: f64) -> String {
+pub(crate) fn short(number: f64) -> String {
     if number < 1000.0 { trimmed(number) } else { scaled(number, "", &LARGE) }
 }
 

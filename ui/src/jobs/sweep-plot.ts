@@ -1,6 +1,6 @@
 // Converts a sweep into a plot of each point's mean and range over its seeds.
 
-import type { MetricStats, Sweep } from "../api/analysis";
+import type { MetricStats, Sweep, SweepPoint } from "../api/jobs";
 import type { Curve, PlotData } from "../plot/model";
 
 /** The axis is logarithmic if the largest value is at least this many times the smallest. */
@@ -31,6 +31,16 @@ export function xValues(of: Sweep): { x: number[]; named: boolean } {
   return { x: named ? of.points.map((_, i) => i + 1) : numbers, named };
 }
 
+/** Counts the runs of a point that have not completed: "2 violated, 1 not run". Empty if all have. */
+export function describeIncomplete({ outcomes, runs, done }: SweepPoint): string {
+  const parts: string[] = [];
+  for (const [outcome, count] of Object.entries(outcomes))
+    if (outcome !== "completed")
+      parts.push(`${count} ${outcome === "time-limit" ? "at the time limit" : outcome}`);
+  if (done < runs) parts.push(`${runs - done} not run`);
+  return parts.join(", ");
+}
+
 /** Plots one metric over the points of a sweep, with its range over the seeds. */
 export function sweepPlot(of: Sweep, name: string, color: string): PlotData {
   const { x, named } = xValues(of);
@@ -48,6 +58,7 @@ export function sweepPlot(of: Sweep, name: string, color: string): PlotData {
     dots: order.flatMap((i) => (at(i)?.values ?? []).map((value) => [x[i] ?? 0, value] as const)),
   };
   const sorted = order.map((i) => x[i] ?? 0);
+  const warnings = of.points.map(describeIncomplete);
   const low = sorted[0] ?? 0;
   const unit = of.points
     .map((point) => point.measures[name]?.unit)
@@ -60,6 +71,7 @@ export function sweepPlot(of: Sweep, name: string, color: string): PlotData {
     x: sorted,
     ...(named ? { xNames: of.points.map((point) => String(point.value)) } : {}),
     curves: [curve],
+    warnings: order.map((i) => warnings[i] ?? ""),
     logX: !named && low > 0 && (sorted.at(-1) ?? 0) / low >= DECADES,
   };
 }

@@ -3,12 +3,16 @@
 use rumormill_check::RUNTIME_PROPERTIES;
 use rumormill_core::explanation::WIDTH;
 use rumormill_core::property::listed;
-use rumormill_run::Found;
+use rumormill_trace::formatting::{count, plural};
 
-use crate::output;
+use super::Found;
+use crate::FileReached;
 
 /// The maximum number of lines of one labelled row.
 const ROW_LINES_MAX: usize = 3;
+
+/// The maximum number of files that are named on the terminal.
+const FILES_MAX: usize = 3;
 
 /// The kinds of faults that are listed as tried or not tried, each with the names of its entries in a plan.
 const KINDS: [(&str, &[&str]); 6] = [
@@ -53,8 +57,8 @@ impl Exercised {
         let invoked = activity.operations.values().map(|counts| counts.invoked).sum();
         let succeeded = activity.operations.values().map(|counts| counts.succeeded).sum();
         if invoked > 0 {
-            let invoked = output::plural(invoked, "operation");
-            exercised.tried.push(format!("{invoked}, of which {} succeeded", output::count(succeeded)));
+            let invoked = plural(invoked, "operation");
+            exercised.tried.push(format!("{invoked}, of which {} succeeded", count(succeeded)));
         }
         exercised
     }
@@ -86,6 +90,32 @@ fn checked(found: &Found) -> String {
     text
 }
 
+/// Formats how many of a file's functions were reached.
+#[must_use]
+pub fn share_of_functions(file: &FileReached) -> String {
+    format!("{} of {}", count(file.reached), plural(file.functions, "function"))
+}
+
+/// Summarizes the coverage in one line, which is empty if no program's coverage was measured. Edges are those of the
+/// control flow, and are counted only in programs that are instrumented for Antithesis.
+fn code_reached(found: &Found) -> String {
+    let mut parts = Vec::new();
+    for file in found.code.files.iter().take(FILES_MAX) {
+        let name = file.path.rsplit('/').next().unwrap_or_default();
+        parts.push(format!("{} of {name}", share_of_functions(file)));
+    }
+    if found.code.edges > 0 {
+        parts.push(plural(found.code.edges, "edge"));
+    }
+    let mut line = parts.join(", ");
+    if !line.is_empty()
+        && let Some((last_run_with_new_code, _)) = found.growth.code.0.last()
+    {
+        line += &format!("; the last new code in run {}", count(*last_run_with_new_code));
+    }
+    line
+}
+
 /// Returns the lines below the verdict.
 pub(super) fn lines(found: &Found) -> Vec<String> {
     let summary = &found.summary;
@@ -95,13 +125,13 @@ pub(super) fn lines(found: &Found) -> Vec<String> {
     exercised.untried.extend(summary.hidden_races.map(String::from));
     let abandoned = match summary.abandoned {
         0 => String::new(),
-        count => format!("{} with too many events", output::plural(count, "run")),
+        runs => format!("{} with too many events", plural(runs, "run")),
     };
     let mut rows = vec![
         ("Checked", checked(found)),
         ("Tried", exercised.tried.join("; ")),
         ("Not tried", exercised.untried.join("; ")),
-        ("Code reached", super::coverage::line(found)),
+        ("Code reached", code_reached(found)),
         ("Not checked", listed(&unchecked(found))),
         ("Given up", abandoned),
         ("Never reached", summary.never_reached().join("; ")),
