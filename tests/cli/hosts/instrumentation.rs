@@ -50,7 +50,7 @@ fn run_without(call: &str, folder: &Path, words: &str) -> CommandOutput {
 #[test]
 fn doctor_says_what_to_do_where_tracing_is_not_allowed() {
     let output = run_without("ptrace", folder().path(), "doctor").expect(1);
-    output.expect_stdout(&["does not allow ptrace", "seccomp=unconfined", "needs tracing"]);
+    output.expect_stdout(&["does not allow ptrace", "seccomp=unconfined", "ptrace_scope", "needs tracing"]);
 }
 
 #[test]

@@ -45,7 +45,6 @@ struct Defaults {
     volumes: Option<BTreeMap<String, IgnoredAny>>,
     stop_signal: Option<String>,
     healthcheck: Option<Check>,
-    shell: Option<Vec<String>>,
 }
 
 /// Times are in nanoseconds, and 0 stands for the default.
@@ -102,18 +101,19 @@ impl Configuration {
             user: defaults.user.unwrap_or_default(),
             volumes: defaults.volumes.unwrap_or_default().into_keys().collect(),
             stop_signal: defaults.stop_signal.unwrap_or_default(),
-            health_check: defaults.healthcheck.and_then(|check| health_check(check, defaults.shell)),
+            health_check: defaults.healthcheck.and_then(health_check),
         };
         Ok(Self { config, health_tolerance, layers })
     }
 }
 
-fn health_check(check: Check, shell: Option<Vec<String>>) -> Option<HealthCheck> {
+fn health_check(check: Check) -> Option<HealthCheck> {
     let test = check.test?;
     let (form, words) = test.split_first().filter(|(_, words)| !words.is_empty())?;
     let mut command = match form.as_str() {
         "CMD" => Vec::new(),
-        "CMD-SHELL" => shell.filter(|shell| !shell.is_empty()).unwrap_or_else(|| vec!["/bin/sh".into(), "-c".into()]),
+        // Docker does not copy an image's `SHELL` to its containers.
+        "CMD-SHELL" => vec!["/bin/sh".into(), "-c".into()],
         _ => return None,
     };
     command.extend_from_slice(words);

@@ -87,7 +87,8 @@ pub fn try_tracing() -> Result<(), String> {
 fn refusal((facility, errno): Lack) -> String {
     format!(
         "cannot be simulated, because this machine does not allow {facility} ({}). In Docker, add --security-opt \
-         seccomp=unconfined. Or test in real time, with `rumormill maelstrom test` or program(..) in an experiment",
+         seccomp=unconfined. If the sysctl kernel.yama.ptrace_scope is 2, tracing needs CAP_SYS_PTRACE, and at 3 it is \
+         impossible. Or test in real time, with `rumormill maelstrom test` or program(..) in an experiment",
         errno.desc()
     )
 }

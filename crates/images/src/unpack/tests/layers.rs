@@ -82,6 +82,7 @@ fn the_configuration_is_read() {
     document["config"] = json!({
         "Entrypoint": ["init"], "Cmd": null, "Env": ["A=1"], "WorkingDir": "/srv", "User": "app", "StopSignal": "SIGINT",
         "Volumes": {"/data": {}}, "Healthcheck": {"Test": ["CMD-SHELL", "ping"], "Interval": 2_000_000, "Timeout": 0},
+        "Shell": ["bash", "-c"],
     });
     let config =
         |document: &Value| Project::new().open_archive(&docker_archive(&[], document, &[])).unwrap().config.clone();
