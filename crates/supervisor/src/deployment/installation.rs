@@ -34,7 +34,7 @@ impl Installation {
         Self { root: root.into(), folder: folder.into(), variables, python: crate::python::interpreter() }
     }
 
-    /// Shows this machine's files, with [paths](super::places) that depend neither on `folder` nor on the variables.
+    /// Shows this machine's files, with paths that depend neither on `folder` nor on the variables.
     #[must_use]
     pub fn new(folder: &Path, variables: &Environment) -> Self {
         let (places, variables) = variables.with_fixed_paths(folder);
