@@ -44,6 +44,12 @@ async function differentSeeds(lab, [one, , other]) {
     console.log(`        ${values} on the page, ${sent} in the traces`);
     return values[0] === sent[0] && values[1] === sent[1];
   });
+  await holds("the run time is the one on the run's page", async () => {
+    const row = lab.page.locator(`${id("compare-totals")} tr`, { hasText: /^run time/ });
+    return (
+      Number(await row.locator("td").first().getAttribute("data-value")) === one.virtual_seconds
+    );
+  });
   await holds("the comparison begins with the parameters that differ", async () =>
     /^Parameters that differ.*seed78/.test(await lab.page.textContent(`${id("compare")} section`)),
   );
