@@ -116,9 +116,14 @@ impl<'a> Analysis<'a> {
         if self.explainer.has_machines() || self.reduced.is_none() {
             return None;
         }
-        let is_decided_by_fault = self.cause.step.is_some_and(|step| step.is_fault());
-        let revealing = self.candidates.last().filter(|_| !is_decided_by_fault && !self.explainer.is_at_end());
-        harms.worst(&self.candidates).or(revealing.copied())
+        if let Some(step) = harms.worst(&self.candidates) {
+            return Some(step);
+        }
+        // Without a suspect or a decisive fault, the step that reveals the violation has done the harm.
+        if self.cause.step.is_some_and(|step| step.is_fault()) || self.explainer.is_at_end() {
+            return None;
+        }
+        self.candidates.last().copied()
     }
 
     /// Chooses the steps to list.

@@ -26,7 +26,7 @@ impl<'a> Story<'a> {
         let mut steps: Vec<&Step> = shown.iter().filter(|step| step.is_activation() && step.time <= self.end).collect();
         // The id of the step that reveals the violation. A cited operation tells its own end.
         let is_revealed = !self.explainer.is_at_end() && self.run.facts.operations.is_empty();
-        let revealing = steps.last().map(|step| step.id).filter(|_| is_revealed);
+        let revealing = if is_revealed { steps.last().map(|step| step.id) } else { None };
         let context = self.context_of_cause(revealing);
         if !self.explainer.has_machines() {
             steps.extend(candidates.iter().filter(|step| self.is_suspect(step)));

@@ -32,9 +32,13 @@ pub(super) fn split(path: &[u8]) -> (&[u8], &[u8]) {
 
 impl FileSystem {
     pub(crate) fn add_mount(&mut self, mount: Mount) {
-        let node =
-            mount.volume.as_ref().map_or_else(|| self.node_at(&mount.path), |(volume, index)| volume.node(*index));
-        mount.volume.iter().for_each(|(volume, _)| self.add_volume(volume));
+        let node = match &mount.volume {
+            Some((volume, index)) => {
+                self.add_volume(volume);
+                volume.node(*index)
+            }
+            None => self.node_at(&mount.path),
+        };
         self.mounts.push(MountPoint { mount, node, entry: None });
     }
 

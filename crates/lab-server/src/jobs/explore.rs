@@ -11,7 +11,8 @@ use super::{Bench, Job, Verdict};
 
 pub(crate) fn run(job: &Job, bench: &Bench, request: &SearchRequest) -> Result<(), Problems> {
     let experiment = bench.workbench.gallery.find(&request.run_request.experiment)?;
-    let seeds_total = (*request.seeds.end() < u64::MAX).then(|| request.seeds.end() - request.seeds.start() + 1);
+    let (first, last) = (*request.seeds.start(), *request.seeds.end());
+    let seeds_total = if last == u64::MAX { None } else { Some(last - first + 1) };
     let (seeds_done, rows_done) = (AtomicU64::new(0), AtomicU64::new(0));
     let show = |step: Step<'_>| match step {
         Step::Tried { .. } => {

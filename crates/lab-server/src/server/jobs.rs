@@ -168,7 +168,9 @@ async fn list(State(lab): State<Arc<Lab>>) -> Json<Value> {
 async fn one(State(lab): State<Arc<Lab>>, Path(name): Path<String>) -> Result<Json<Value>, ApiError> {
     let job = find(&lab, &name)?;
     let mut body = json!(*job.status());
-    body["csv"] = body["csv"].is_string().then(|| format!("/api/sweeps/{name}/csv")).into();
+    if body["csv"].is_string() {
+        body["csv"] = format!("/api/sweeps/{name}/csv").into();
+    }
     body["stopping"] = job.is_cancelled().into();
     Ok(Json(body))
 }
