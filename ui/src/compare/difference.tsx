@@ -1,7 +1,7 @@
 // Shows where two runs first diverge: the preceding events, then each run's next event.
 
 import type { Comparison } from "../api/analysis";
-import type { LogLine } from "../api/types";
+import type { LogLine, Run } from "../api/types";
 import { describe } from "../log/format";
 import { withNames } from "../model/hosts";
 import { format, runRoute } from "../state/route";
@@ -25,9 +25,14 @@ export function eventSummary(of: LogLine, hosts: Hosts = {}): string {
   return `${where} ${of.kind} ${named}`.replaceAll(/\s+/g, " ").trim();
 }
 
+/** Whether all runs had ended when they were compared. The list of runs cannot tell: it may be older or newer. */
+export function isFinal(comparison: Comparison): boolean {
+  return comparison.runs.every((run) => run.state === "ended");
+}
+
 interface SideProps {
   of: LogLine | null;
-  run: string;
+  run: Run;
   letter: string;
   hosts: Hosts;
 }
@@ -36,10 +41,11 @@ function Side({ of, run, letter, hosts }: SideProps) {
   if (!of)
     return (
       <li>
-        <strong>{letter}</strong> has no more events: the run ended.
+        <strong>{letter}</strong> has no more events
+        {run.state === "ended" ? ": the run ended" : " yet"}.
       </li>
     );
-  const eventRoute = runRoute(run, {
+  const eventRoute = runRoute(run.id, {
     view: "spacetime",
     event: of.id,
     t: of.t,
@@ -77,12 +83,14 @@ export function FirstDifference({ of }: { of: Comparison }) {
             </ol>
           )}
           <ul class="difference-sides">
-            <Side of={difference.left} run={left.id} letter={runLetter(0)} hosts={hosts} />
-            <Side of={difference.right} run={right.id} letter={runLetter(1)} hosts={hosts} />
+            <Side of={difference.left} run={left} letter={runLetter(0)} hosts={hosts} />
+            <Side of={difference.right} run={right} letter={runLetter(1)} hosts={hosts} />
           </ul>
         </>
       ) : (
-        <p data-testid="no-difference">A and B are identical from the first event to the last.</p>
+        <p data-testid="no-difference">
+          A and B are identical {isFinal(of) ? "from the first event to the last" : "so far"}.
+        </p>
       )}
       {runs.length > 2 && <p class="quiet">Only the first two runs are compared event by event.</p>}
     </section>

@@ -9,7 +9,7 @@ import { theme } from "../state/preferences";
 import { format, go, runRoute } from "../state/route";
 import { formatDateTime, plural, span } from "../text/format";
 import { ComparedRun } from "./compared-run";
-import { FirstDifference } from "./difference";
+import { FirstDifference, isFinal } from "./difference";
 import { measures, overlay } from "./overlay";
 import { RUNS_MAX, runColor, runDash, runLetter } from "./run-styles";
 import { DifferingParameters, Totals } from "./tables";
@@ -35,19 +35,13 @@ export function CompareView({ runs }: { runs: string[] }) {
 }
 
 function ComparisonBody({ ids }: { ids: string[] }) {
-  const isLive = () =>
-    ids.some((id) => allRuns.peek()?.some((run) => run.id === id && run.state !== "ended"));
-  const known = usePolled(
-    ids.join(","),
-    (stop) => analysis.compare(ids, stop),
-    EVERY_MS,
-    () => !isLive(),
-  );
+  const known = usePolled(ids.join(","), (stop) => analysis.compare(ids, stop), EVERY_MS, isFinal);
+  const haveEnded = known.value !== null && isFinal(known.value);
   const all = usePolled(
-    ids.join(","),
+    `${ids.join(",")} ${haveEnded}`,
     (stop) => Promise.all(ids.map((id) => analysis.metrics(id, WIDTH, stop).catch(() => null))),
     EVERY_MS,
-    () => !isLive(),
+    () => haveEnded,
   );
   const metrics: (Metrics | null)[] = all.value ?? ids.map(() => null);
   const to = Math.max(0, ...metrics.map((one) => one?.to ?? 0));
