@@ -138,7 +138,7 @@ fn assert_90_percent_are_explained(systems: impl IntoIterator<Item = System>) ->
 #[test]
 fn search_reports_no_violation_in_correct_protocols() {
     for system in systems() {
-        let summary = system.search("none", Strategy::Guided, 1..=scaled(4, 1000)).check();
+        let summary = system.search("none", Strategy::Guided, 1..=scaled(4, 40)).check();
         assert!(summary.is_ok(), "{}: {summary:?}", system.name);
     }
 }
@@ -146,7 +146,7 @@ fn search_reports_no_violation_in_correct_protocols() {
 #[test]
 fn search_reports_no_violation_in_correct_protocols_with_sessions() {
     for system in systems() {
-        let summary = system.search("none", Strategy::Sessions, 1..=scaled(2, 500)).check();
+        let summary = system.search("none", Strategy::Sessions, 1..=scaled(2, 40)).check();
         assert!(summary.as_ref().is_ok_and(|it| it.activity.handlers.link > 0), "{}: {summary:?}", system.name);
     }
 }

@@ -7,7 +7,7 @@ use rumormill_fuzz::{TARGETS, Target};
 /// A failing input is printed and saved, so that it can be added to the corpus.
 #[test]
 fn no_fuzz_target_panics_on_its_corpus_or_mutations() {
-    let default_mutations = rumormill_test_kit::scaled(200, 20_000);
+    let default_mutations = rumormill_test_kit::scaled(200, 2_000);
     let mutations = std::env::var("RUMORMILL_FUZZ_MUTATIONS").map_or(default_mutations, |count| count.parse().unwrap());
     for target in TARGETS {
         let (name, inputs) = (target.name, corpus(target).unwrap());

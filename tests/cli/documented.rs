@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use rumormill_test_kit::is_full;
+use rumormill_test_kit::{is_full, scaled};
 
 use crate::support::{folder, root, run};
 
@@ -51,25 +51,26 @@ fn resolved(word: &str) -> String {
     if word.ends_with(".star") { root().join(word).display().to_string() } else { word.into() }
 }
 
-/// Scales a command down so that it runs faster: fewer peers, smaller files and, without `--full`, only two seeds.
+/// Scales a command down so that it runs faster: fewer peers, smaller files and fewer seeds.
 fn shortened(words: &[String]) -> Vec<String> {
     let mut words: Vec<String> = words.iter().filter(|word| *word != "--watch").map(|word| resolved(word)).collect();
     for place in 1..words.len() {
         words[place] = match (words[place - 1].as_str(), words[place].as_str()) {
             (_, "peers=10,100,1000") => "peers=10,20".into(),
             ("--peers" | "--kib", "1000000" | "65536" | "10000") => "100".into(),
-            _ if is_full() => continue,
-            ("--seeds", _) => "1..2".into(),
-            ("--messages", count) => count.replace("100", "10"),
+            ("--seeds", _) => scaled("1..2", "1..20").into(),
+            ("--messages", count) if !is_full() => count.replace("100", "10"),
             _ => continue,
         };
     }
     if words.iter().any(|word| word == "--exhaustive") {
         words.extend((!words.iter().any(|word| word == "--budgets")).then(|| "--time-budget=3s".into()));
-    } else if words[0] == "explore" && !is_full() {
-        words.push("--no-guidance".into());
+    } else if words[0] == "explore" {
+        if !is_full() {
+            words.push("--no-guidance".into());
+        }
         if !words.iter().any(|word| word == "--seeds") {
-            words.push("--seeds=1..2".into());
+            words.push(scaled("--seeds=1..2", "--seeds=1..20").into());
         }
     }
     if words[1] == "overlay" && !is_full() {

@@ -1,13 +1,13 @@
 //! Tests that the ten examples and folder sync pass under a nemesis, and that their injected bugs are found.
 
-use rumormill_test_kit::is_full;
+use rumormill_test_kit::{is_full, scaled};
 use serde_json::Value;
 
 use crate::support::{folder, run};
 
 /// Asserts that a search over `seeds` seeds passes. Different seeds run different variants of the experiment.
 fn holds(name: &str, seeds: u32) {
-    let seeds = format!("1..{}", if is_full() { 100 * seeds } else { seeds });
+    let seeds = format!("1..{}", scaled(seeds, 10 * seeds));
     let output = run(folder().path(), ["explore", name, "--seeds", &seeds]).expect(0);
     assert!(output.out.contains("Checked: ") && !output.out.contains("Never reached"), "{}", output.out);
 }

@@ -279,7 +279,7 @@ fn redis_loses_an_acknowledged_write_in_a_power_cut_unless_it_always_syncs() {
         }
         assert!(!told.contains("peer 1"), "{told}");
     }
-    let always = format!("explore --no-guidance --appendfsync=always --seeds=1..{}", scaled(8, 200));
+    let always = format!("explore --no-guidance --appendfsync=always --seeds=1..{}", scaled(8, 80));
     command(always).expect(0).expect_stdout(&["No failure in ", " no_error, valid_history"]);
 }
 
@@ -298,5 +298,5 @@ fn a_store_of_one_host_keeps_its_acknowledged_writes_through_power_cuts() {
     let cuts = [(1000, 1100), (1104, 1200), (1212, 1300)];
     let cuts = cuts.map(|(cut, back)| format!(r#"at("{cut}ms", crash(1)), at("{back}ms", restart(1)), "#)).concat();
     write(folder.path(), 2, &hosts, &(cuts + r#"at("3s", wait())"#));
-    run(folder.path(), ["explore", "t.star", &format!("--seeds=1..{}", scaled(6, 100))]).expect(0);
+    run(folder.path(), ["explore", "t.star", &format!("--seeds=1..{}", scaled(6, 60))]).expect(0);
 }

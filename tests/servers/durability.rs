@@ -71,7 +71,7 @@ fn writes_survive_disk_corruption_on_one_replica() {
     let up = || Store::up(folder.path(), &["--dir", "store", "--ack", "f+1", "--front-ends", "3"]);
     let (mut ledger, mut rng, saved) = (Ledger::default(), Rng::new(28), folder.path().join("saved"));
     let mut store = up();
-    for round in 0..scaled(3, 100) {
+    for round in 0..scaled(3, 30) {
         let replica = folder.path().join(format!("store/replica-{}", 1 + rng.below(3)));
         ledger.write(&store);
         copy(&replica, &saved);

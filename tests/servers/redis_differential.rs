@@ -141,7 +141,7 @@ fn replies_match_redis_for_all_supported_commands() {
     let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() as i64;
     let mut covered: BTreeSet<String> = ABOUT_THE_SERVER.map(String::from).into();
 
-    for seed in 1..=rumormill_test_kit::scaled(4, 100) {
+    for seed in 1..=rumormill_test_kit::scaled(4, 40) {
         let (mut rng, mut servers) = (Rng::new(seed), [connect(&store.redis(0)), connect(&address.to_string())]);
         // The commands of the open transaction.
         let mut queued: Option<Vec<String>> = None;

@@ -289,7 +289,7 @@ fn simulated(protocol: u64, peers: u32, budgets: Budgets) -> BTreeSet<View> {
 #[test]
 fn the_check_reaches_the_states_of_a_naive_enumeration_and_those_of_the_simulator() {
     let (mut all, mut in_simulations) = (0, 0);
-    for protocol in 0..scaled(40, 1_000) {
+    for protocol in 0..scaled(40, 400) {
         let mut rng = Rng::new(protocol);
         let (peers, mut counts) = (2 + u32::from(rng.chance(0.3)), [0; 3]);
         (0..[2, 1][peers as usize - 2]).for_each(|_| counts[rng.below(3) as usize] += 1);

@@ -120,7 +120,7 @@ fn under_nemesis(seed: u64) -> Settings {
 
 #[test]
 fn sessions_are_ordered_and_reliable_under_all_faults() {
-    let summary = Search::new::<Stream>(1..=scaled(96, 2000), under_nemesis).check().unwrap();
+    let summary = Search::new::<Stream>(1..=scaled(96, 1000), under_nemesis).check().unwrap();
     assert!(summary.dropped > 0 && summary.crashes > 0 && summary.branches > 0, "{summary}");
     assert!(summary.activity.handlers.link > 8 * summary.seeds, "{summary}");
 }

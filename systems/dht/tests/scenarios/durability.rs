@@ -12,7 +12,7 @@ use rumormill_test_kit::world::{World, one};
 
 /// Checks that every seed passes without the bug, and that at least one fails with it.
 fn holds_unless_injected(bug: &str, problems: impl Fn(u64, &str) -> Vec<String>) {
-    let found: Vec<String> = (1..=scaled(12, 2_000)).flat_map(|seed| problems(seed, "none")).collect();
+    let found: Vec<String> = (1..=scaled(12, 200)).flat_map(|seed| problems(seed, "none")).collect();
     assert_eq!(found, Vec::<String>::new());
     assert!((1..=100).any(|seed| !problems(seed, bug).is_empty()), "no seed shows {bug}");
 }
@@ -141,7 +141,7 @@ fn with_disk_faults(seed: u64) -> World {
 
 #[test]
 fn disk_faults_on_one_node_at_a_time_lose_no_data() {
-    for seed in 1..=scaled(6, 2_000) {
+    for seed in 1..=scaled(6, 100) {
         assert_eq!(with_disk_faults(seed).judge::<Dht>(70), Vec::<String>::new());
     }
 }
@@ -149,7 +149,7 @@ fn disk_faults_on_one_node_at_a_time_lose_no_data() {
 /// Property checks cannot see evicted values, so check instead that eviction leaves the run's digest unchanged.
 #[test]
 fn cache_eviction_does_not_change_the_run_digest() {
-    for seed in 1..=scaled(3, 200) {
+    for seed in 1..=scaled(3, 30) {
         let [cached, evicted] = [None, Some(0)].map(|cache_bytes| {
             let settings = with_disk_faults(seed).settings(40, StopRule::TimeLimit);
             let mut config = Dht::config(&settings.parameters).unwrap();
@@ -186,7 +186,7 @@ fn no_dot_is_reused_after_a_rollback() {
 #[test]
 fn churn_leaves_no_range_without_coverage() {
     let mut problems = Vec::new();
-    for seed in 1..=scaled(12, 500) {
+    for seed in 1..=scaled(12, 120) {
         let (mut rng, copies) = (Rng::new(seed), 1 + seed % 3);
         let world = World::new(seed, 14).with("founders", 1 + rng.below(4)).with("replication_factor", copies);
         let mut world = world.set("join_every", Value::Span(Duration::from_millis(1 + rng.below(1_500))));

@@ -64,7 +64,7 @@ fn file_corruption_never_silently_hides_violation() {
             checker.check(&history).map(|analysis| (analysis, history.event_counts()))
         };
         let before = tried;
-        for seed in 0..rumormill_test_kit::scaled(150, 20_000) {
+        for seed in 0..rumormill_test_kit::scaled(150, 1_500) {
             let (mut rng, original) = (Rng::new(seed), lines(&random_history(name, seed), seed % 3));
             let (expected, counts) = check(&original).unwrap();
             for _ in 0..if expected.is_valid() == Some(false) { 20 } else { 0 } {

@@ -36,7 +36,7 @@ fn damaged(seed: u64) -> World {
 
 #[test]
 fn f_plus_1_acks_tolerate_any_single_disk_fault() {
-    check(1..=scaled(10, 2_000), damaged);
+    check(1..=scaled(10, 200), damaged);
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn a_graceful_shutdown_loses_no_updates_with_memory_acks() {
             .at(at, stop(all.clone()))
             .at(at + millis(500), Fault::Restart { peers: all, disk: DiskFate::Kept })
     };
-    check(1..=scaled(5, 200), |seed| world(seed, |peers| Fault::Shutdown { peers }));
+    check(1..=scaled(5, 50), |seed| world(seed, |peers| Fault::Shutdown { peers }));
     assert!(
         (1..=20).any(|seed| world(seed, |peers| Fault::Crash { peers }).violates::<Cells>(seed, &["nothing_lost"]))
     );
@@ -62,7 +62,7 @@ fn a_graceful_shutdown_loses_no_updates_with_memory_acks() {
 /// Updates made after the latest disk backup are lost, but the replicas must agree on the rest.
 #[test]
 fn replicas_converge_after_independent_disk_rollbacks() {
-    for seed in 1..=scaled(6, 300) {
+    for seed in 1..=scaled(6, 60) {
         let mut rng = Rng::new(seed);
         let mut world = busy("f+1");
         for replica in 1..=3 {

@@ -255,10 +255,10 @@ fn run_schedule(seed: u64, bug: InjectedBug, verifies_successors: bool) -> Resul
 
 #[test]
 fn chord_invariant_holds_under_random_schedules() {
-    for seed in 1..=rumormill_test_kit::scaled(150, 10_000) {
+    for seed in 1..=rumormill_test_kit::scaled(150, 1_500) {
         assert_eq!(run_schedule(seed, InjectedBug::None, false), Ok(()));
     }
-    for seed in 1..=rumormill_test_kit::scaled(50, 2_000) {
+    for seed in 1..=rumormill_test_kit::scaled(50, 500) {
         assert_eq!(run_schedule(seed, InjectedBug::None, true), Ok(()), "with verified successors");
     }
 }

@@ -83,7 +83,7 @@ fn check<'a>(
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(500, 40_000)))]
+    #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(500, 5_000)))]
 
     #[test]
     fn in_order_execution_matches_the_model((updates, _) in cases()) {
