@@ -1,12 +1,14 @@
 //! The harnesses that projects already have: assertions, images, Compose files and test templates.
 
 mod assertions;
+mod blame;
 mod compose;
 mod docker;
 mod examples;
 mod files;
 mod health;
 mod images;
+mod network;
 mod requests;
 mod secrets;
 mod table;

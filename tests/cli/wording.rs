@@ -83,9 +83,16 @@ fn shrunk(servers: &Value, mut plan: Plan, reword: Reword) -> Counterexample {
     let no_images = &mut |_: &str, _: &Path| Err(String::new());
     let folder = Path::new("/");
     let installation = Installation::new(folder, &Environment::current());
-    let deployment =
-        Deployment::servers(installation, servers.clone(), Masks::NONE, folder, Duration::from_secs(30), no_images)
-            .unwrap();
+    let deployment = Deployment::servers(
+        installation,
+        servers.clone(),
+        Masks::NONE,
+        folder,
+        Duration::from_secs(30),
+        no_images,
+        |_| unreachable!("no host has requests"),
+    )
+    .unwrap();
     plan.disk.latency = Duration::ZERO;
     plan.add_machine_defaults(FileSystemModel::Default, None);
     deployment.aim(&mut plan);

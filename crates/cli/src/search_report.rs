@@ -168,9 +168,25 @@ pub(crate) fn inconclusive_line(why: impl std::fmt::Display) -> String {
     format!("{}: {why}", output::strong("inconclusive"))
 }
 
-/// Prints the verdict: a single new failure in full, a pass with its evidence, or else a list of the findings.
+/// Prints the verdict, and apart from it the failures of pulled images.
 fn print_result(found: &Found, findings: &[Finding], doubt: Option<&str>) {
     output::lines(untried_rows(found));
+    let (apart, own): (Vec<Finding>, Vec<Finding>) =
+        findings.iter().cloned().partition(|finding| findings::third_party_failure(found, finding).is_some());
+    if apart.is_empty() || own.iter().any(|finding| finding.trend != Trend::Gone) {
+        print_verdict(found, &own, doubt);
+        output::lines(apart.first().map(|_| String::new()));
+    } else {
+        output::line(&output::strong(&format!(
+            "No failure of your own services in {}",
+            output::plural(found.runs(), "run")
+        )));
+    }
+    findings::print_apart(found, &apart);
+}
+
+/// Prints a single new failure in full, a pass with its evidence, or else a list of the findings.
+fn print_verdict(found: &Found, findings: &[Finding], doubt: Option<&str>) {
     if let [only] = findings
         && let Some(failure) = &found.failure
         && findings::is_open(only)
@@ -186,7 +202,7 @@ fn print_result(found: &Found, findings: &[Finding], doubt: Option<&str>) {
         && let Some(nondeterminism) = &found.nondeterminism
     {
         output::line(&format!("{}: seed {}: {}", failed_label(), nondeterminism.seed, nondeterminism.text));
-    } else if found.causes.is_empty() {
+    } else if findings.iter().all(|finding| finding.trend == Trend::Gone) {
         print_no_failure(found, findings, doubt);
     } else {
         print_screen(&[headline(found, findings)]);

@@ -132,7 +132,11 @@ fn wait_for(services: &mut [Service], index: usize, on: usize, dependency: &Node
     let names = services[on].host_names();
     let is_unchecked = matches!(services[on].host.ready, Some(Ready::Disabled));
     let host = &mut services[index].host;
-    match dependency.text_at("condition")?.as_deref() {
+    let condition = dependency.text_at("condition")?;
+    if dependency.flag_at("required")? == Some(false) && condition.as_ref().is_some_and(|it| it != "service_started") {
+        host.optional.extend_from_slice(&names);
+    }
+    match condition.as_deref() {
         None | Some("service_started") => host.after_start.extend(names),
         Some("service_healthy") if is_unchecked => {
             let what = format!("the health check of {} is disabled", dependency.key);

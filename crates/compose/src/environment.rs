@@ -7,7 +7,8 @@ use crate::project::Context;
 use crate::secrets::RAW;
 use crate::{files, keys};
 
-pub(crate) fn read(service: &Node, context: &Context) -> Result<Variables> {
+/// Returns the variables, and the names that `environment` lists without a value. Docker removes those from the image's.
+pub(crate) fn read(service: &Node, context: &Context) -> Result<(Variables, Vec<String>)> {
     let mut declared = Variables::new();
     let mut unset = Vec::new();
     for entry in service.pairs_at("environment", &['='])? {
@@ -27,11 +28,12 @@ pub(crate) fn read(service: &Node, context: &Context) -> Result<Variables> {
         add_file(item, &declared, &mut variables, context)?;
     }
     // By the specification, `environment` wins over the files even where it is empty or undefined.
-    for name in unset {
-        variables.remove(&name);
+    for name in &unset {
+        variables.remove(name);
     }
     variables.extend(declared);
-    Ok(variables)
+    unset.retain(|name| !variables.contains_key(name));
+    Ok((variables, unset))
 }
 
 fn add_file(item: &Node, declared: &Variables, variables: &mut Variables, context: &Context) -> Result<()> {

@@ -26,6 +26,9 @@ pub(crate) struct ServiceHost {
     pub command: Option<Vec<String>>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub environment: BTreeMap<String, String>,
+    /// The variables that it does not get from its image either.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unset: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -43,6 +46,9 @@ pub(crate) struct ServiceHost {
     /// The host whose network it shares, or `host` or `none`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub network_of: Option<String>,
+    /// Its networks, unless all services reach each other.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub networks: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub aliases: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -66,6 +72,9 @@ pub(crate) struct ServiceHost {
     pub after_start: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub after_exit: Vec<String>,
+    /// Those of `after` and `after_exit` that have `required: false`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub optional: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ready: Option<Ready>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -84,6 +93,12 @@ pub(crate) struct ServiceHost {
     pub role_check: bool,
     #[serde(skip_serializing_if = "Not::not")]
     pub may_die: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub power_cuts: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub crashes: Option<bool>,
+    #[serde(skip_serializing_if = "Not::not")]
+    pub keeps_address: bool,
 }
 
 impl ServiceHost {

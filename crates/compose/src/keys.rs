@@ -77,8 +77,12 @@ pub(crate) const SERVICE: Keys = Keys {
     ],
 };
 
-pub(crate) const EXTENSION: Keys =
-    Keys { prefix: "x-rumormill.", read: "may_die role_check", ignored: "", refused: &[] };
+pub(crate) const EXTENSION: Keys = Keys {
+    prefix: "x-rumormill.",
+    read: "crashes keeps_address may_die power_cuts role_check",
+    ignored: "",
+    refused: &[],
+};
 
 pub(crate) const DEPLOY: Keys = Keys {
     prefix: "deploy.",

@@ -44,7 +44,7 @@ pub use secrets::{Literals, Secret, Secrets, Sources, fill as fill_secrets, mask
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Stack {
-    /// An object for each active service or replica, in the file's order. There are 1 to 256, and the first has all notes.
+    /// An object for each active service or replica, in the file's order. There are 1 to 200, and the first has all notes.
     pub hosts: Vec<serde_json::Value>,
     /// What the top-level `x-rumormill` has besides [`Options::KEYS`].
     pub settings: Vec<Setting>,

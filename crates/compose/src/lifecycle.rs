@@ -14,7 +14,7 @@ const SIGNALS: &str = "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PI
 /// The command of a hook, which must run as the service's own does.
 pub(crate) fn hook(hook: &Node, host: &ServiceHost, context: &Context) -> Result<Vec<String>> {
     keys::HOOK.check(hook, context.notes)?;
-    let variables = environment::read(hook, context)?;
+    let variables = environment::read(hook, context)?.0;
     // Without `user`, the service runs as its image's. That is unknown here, but root by Docker's default.
     let user = hook.text_at("user")?;
     let assumes_root = host.user.is_none() && matches!(user.as_deref(), Some("root" | "0" | "root:root" | "0:0"));

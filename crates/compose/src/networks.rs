@@ -1,6 +1,6 @@
-//! The names and addresses of services, which all share one network.
+//! The names, addresses and networks of services.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
 use crate::error::Result;
@@ -12,11 +12,10 @@ use crate::service::Service;
 
 const DEFAULT_NETWORK: &str = "default";
 
-/// What the services so far have joined.
+/// The addresses that the services so far have chosen.
 #[derive(Default)]
 pub(crate) struct Network {
     owners: BTreeMap<Ipv4Addr, String>,
-    memberships: Vec<BTreeSet<String>>,
 }
 
 impl Network {
@@ -40,13 +39,24 @@ impl Network {
             }
         }
         if node.get("network_mode").is_none() {
-            let networks = attachments.into_iter().map(|attachment| attachment.key).collect();
-            if self.memberships.iter().any(|other| other.is_disjoint(&networks)) {
-                context.notes.ignore(node.get("networks").unwrap_or(node), "the separation of networks");
+            for attachment in &attachments {
+                service.host.networks.push(network_name(attachment, context)?.unwrap_or(attachment.key.clone()));
             }
-            self.memberships.push(networks);
         }
         Ok(service)
+    }
+}
+
+/// Removes the networks of all services unless they keep some two apart.
+pub(crate) fn drop_unless_separating(services: &mut [Service]) {
+    let attached = Vec::from_iter(services.iter().map(|it| &it.host.networks).filter(|networks| !networks.is_empty()));
+    for ours in &attached {
+        if attached.iter().any(|theirs| !theirs.iter().any(|network| ours.contains(network))) {
+            return;
+        }
+    }
+    for service in services {
+        service.host.networks.clear();
     }
 }
 
@@ -102,7 +112,7 @@ fn assign(
         return Err(written.error(format!("the replicas of {name} cannot share an address"), "remove ipv4_address"));
     }
     if service.host.address.replace(address).is_some_and(|earlier| earlier != address) {
-        context.notes.refuse(written, "it has two addresses", "keep one: all hosts share one network");
+        context.notes.refuse(written, "it has two addresses", "keep one: a host has the same on all its networks");
     }
     match owners.insert(address, name.clone()) {
         Some(owner) if owner != *name => {

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use rumormill_core::plan::HOSTS_MAX;
+
 use crate::error::{Error, Result, suggest};
 use crate::host::ServiceHost;
 use crate::interpolation::{Interpolation, Lookup};
@@ -16,9 +18,6 @@ use crate::secrets::{Literals, is_passed_on};
 use crate::service::Service;
 use crate::variables::{PROJECT_NAME, Shell};
 use crate::{Stack, dependencies, discovery, networks};
-
-/// A file with more services and replicas is refused.
-pub(crate) const HOSTS_MAX: usize = 256;
 
 /// What the services of a file have in common.
 pub(crate) struct Context<'a> {
@@ -170,13 +169,17 @@ fn read_all<'a>(active: &[&'a Node], context: &Context<'a>) -> Result<Vec<Servic
         obstacles.add_refusals(&node.key, context.notes.take_refusals());
         count += service.as_ref().map_or(1, |service| service.replicas.max(1));
         if count > HOSTS_MAX {
-            return Err(node.error(format!("there are more than {HOSTS_MAX} hosts"), "put some services in a profile"));
+            return Err(node.error(
+                format!("there are more than {HOSTS_MAX} services and replicas"),
+                "put some services in a profile",
+            ));
         }
         match service {
             Ok(service) => services.push(service),
             Err(error) => obstacles.add_mistake(error),
         }
     }
+    networks::drop_unless_separating(&mut services);
     dependencies::refuse_dependents(&services, &mut obstacles, context);
     obstacles.check(active.len()).map(|()| services)
 }

@@ -1,11 +1,13 @@
 //! Reads what a service says about itself, and makes a host of each replica.
 
+use rumormill_core::plan::HOSTS_MAX;
+
 use crate::dependencies::{self, Lender};
 use crate::error::Result;
 use crate::host::ServiceHost;
 use crate::node::Node;
 use crate::options::EXTENSION;
-use crate::project::{Context, HOSTS_MAX};
+use crate::project::Context;
 use crate::{environment, keys, lifecycle, mounts, words};
 
 pub(crate) struct Service<'a> {
@@ -25,6 +27,7 @@ impl<'a> Service<'a> {
         let (image, other_images) = images(node, context)?;
         let (restart, restarts_max) = lifecycle::restart(node, notes)?;
         let command = |key| node.get(key).map(|command| words::read(command, notes)).transpose();
+        let (environment, unset) = environment::read(node, context)?;
         let mut host = ServiceHost {
             name: node.key.clone(),
             image,
@@ -33,7 +36,8 @@ impl<'a> Service<'a> {
             image_folder: context.paths.image_folder(),
             entrypoint: command("entrypoint")?,
             command: command("command")?,
-            environment: environment::read(node, context)?,
+            environment,
+            unset,
             user: node.text_at("user")?,
             groups: node.texts_at("group_add")?,
             capabilities: node.texts_at("cap_add")?,
@@ -65,6 +69,9 @@ impl<'a> Service<'a> {
             keys::EXTENSION.check(extension, notes)?;
             host.role_check = extension.flag_at("role_check")? == Some(true);
             host.may_die = extension.flag_at("may_die")? == Some(true);
+            host.keeps_address = extension.flag_at("keeps_address")? == Some(true);
+            host.power_cuts = extension.flag_at("power_cuts")?;
+            host.crashes = extension.flag_at("crashes")?;
         }
         Ok(Self { node, host, replicas: replicas(node, context)?, lenders: dependencies::lenders(node, context)? })
     }

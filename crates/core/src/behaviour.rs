@@ -59,6 +59,12 @@ pub enum Behaviour {
     DistinctInodes,
     /// A service that starts again after a fault is waited for until it is well.
     RestartsAreAwaited,
+    /// TCP measures round trips for its retransmission timer, and has a congestion window.
+    CongestionControl,
+    /// A wall clock can go back to before the run's start. Otherwise it stops there.
+    ClocksBeforeStart,
+    /// No service waits for one that has turned unhealthy, as with `docker compose up`.
+    UnhealthyEndsWaits,
 }
 
 /// The behaviours of one run.

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::property::Gap;
 #[doc(hidden)]
-pub use machine::{Ending, Servers, SharedStart, Situation};
+pub use machine::{CLOCK_SETBACK_MAX, Ending, HOSTS_MAX, INTACT_FILES, Servers, SharedStart, Situation};
 pub use machine::{FileSystemModel, FirstStart, HOST_FORMAT, STOP_TIMEOUT};
 pub use nemesis::{Clients, FaultKind, FinalReads, Nemesis};
 pub use network::{Conditions, Latency, Matrix, NatKind, Network, Regions};
@@ -305,6 +305,21 @@ pub enum Fault {
     /// From this time on, the network, the handlers and the hosts draw other random numbers. The run is then a
     /// *neighbour* of the one without this entry.
     Retime(Timing),
+    /// The hosts' TCP connections with other hosts are reset, and both ends learn of it.
+    ResetConnections {
+        /// The affected hosts.
+        peers: Peers,
+    },
+    /// A NAT or a load balancer forgets those connections, and tells nobody. It resets the end that next sends.
+    ForgetConnections {
+        /// The affected hosts.
+        peers: Peers,
+    },
+    /// Hosts stop gracefully and start again at once. The services of a Compose file then have another address.
+    Recreate {
+        /// The affected hosts.
+        peers: Peers,
+    },
 }
 
 /// The default `timeout` of [`Fault::Sessions`].
@@ -356,12 +371,19 @@ impl Fault {
         matches!(self, Self::FaultPoint { .. } | Self::Strike { .. })
     }
 
+    /// Whether it needs the hosts of `servers(..)`, which have connections and addresses.
+    #[must_use]
+    pub const fn needs_servers(&self) -> bool {
+        matches!(self, Self::ResetConnections { .. } | Self::ForgetConnections { .. } | Self::Recreate { .. })
+    }
+
     /// Returns whether only the simulator can apply this fault.
     #[must_use]
     pub fn is_simulator_only(&self) -> bool {
         use Fault::{Disk, DropInFlight, Intercept, Nat, Reseed, Shutdown, Wait};
         matches!(self, Shutdown { .. } | Disk { .. } | Intercept { .. } | Nat { .. } | DropInFlight | Wait)
             || self.waits_for_a_visit()
+            || self.needs_servers()
             || matches!(self, Reseed { .. } | Self::Retime(_) | Self::AwaitReady { .. } | Self::SetCommand { .. })
             || self.is_setting()
             || self.needs_director()

@@ -20,6 +20,9 @@ use crate::{Experiment, Problem, Program};
 
 const TEMPLATE: &str = include_str!("compose.star");
 
+/// What the template of each release has, and no user's experiment.
+const OWN_ARGUMENT: &str = "compose_options = list(OPTIONS)";
+
 /// The line of the generated source that calls `http_client`.
 const CLIENTS_LINE: u32 = 2;
 
@@ -43,7 +46,7 @@ impl Experiment {
     /// Whether this is the default experiment of a Compose file, or the copy of one that a cluster or a recorded run has.
     #[must_use]
     pub fn is_compose_file(&self) -> bool {
-        self.source.ends_with(TEMPLATE)
+        self.source.contains(OWN_ARGUMENT)
     }
 }
 

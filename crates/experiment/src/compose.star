@@ -23,10 +23,17 @@ VERBS = {
     "freeze": (lambda names, length: [pause(names)], lambda name: [resume(name)]),
     "cut off": (lambda names, length: [partition(names)], lambda name: [heal()]),
     "slow": (slowed, lambda name: [heal()]),
+    "rewind": (lambda names, length: [clock(names, offset = "-1h")], lambda name: [clock(name, offset = "0s")]),
 }
 
+# The faults that do not last.
+INSTANT_VERBS = {"reset": reset_connections, "forget": forget_connections, "recreate": recreate}
+
+def is_instant(words):
+    return len(words) == 2 and words[0] in INSTANT_VERBS
+
 def warm_up(p):
-    return BRIEF_WARM_UP if p.fault.endswith(" for 2s") else WARM_UP
+    return BRIEF_WARM_UP if p.fault.endswith(" for 2s") or is_instant(p.fault.split()) else WARM_UP
 
 # Returns the entries for a text such as "kill db for 2s", and the time of the last.
 def row(p):
@@ -35,6 +42,8 @@ def row(p):
         return [], WARM_UP + p.outage
     if len(words) == 3 and words[0] == "start" and words[2] == "late":
         return [at("0s", fault_point("a late start", words[1])), at("1ms", await_ready())], WARM_UP
+    if is_instant(words):
+        return [at(warm_up(p), INSTANT_VERBS[words[0]](words[1]))], warm_up(p) + "2s"
     for verb, (begin, end) in VERBS.items():
         if p.fault.startswith(verb + " ") and len(words) > 3 and words[-2] == "for":
             names = words[len(verb.split()):-2:2]
@@ -43,13 +52,19 @@ def row(p):
                 time = warm_up(p) + words[-1] + index * STAGGER
                 entries += [at(time, fault) for fault in end(name)]
             return entries, time
-    fail("--fault takes a row of the table, such as \"kill %s for 2s\", or \"none\"" % NAMES[0])
+    verbs = ", ".join(list(VERBS) + list(INSTANT_VERBS))
+    fail("--fault takes a row of the table, such as \"kill %s for 2s\", or \"none\". The faults are %s" % (NAMES[0], verbs))
+
+# Most faults hit services under load. A long kill hits them while they wait for work, which is other code.
+def load_start(p):
+    is_idle = p.fault.startswith("kill ") and warm_up(p) == WARM_UP
+    return warm_up(p) + "1s" if is_idle else warm_up(p) - "1s"
 
 def one_fault(p):
     entries, end = row(p)
     return entries + [
         at("0s", shared_start(warm_up(p) - "1s")),
-        at(warm_up(p) - "1s", clients(p.commands, "4s")),
+        at(load_start(p), clients(p.commands, "20s" if p.fault == "none" else "4s")),
         at(end + p.settle, final_reads(within = p.within)),
     ]
 
@@ -67,7 +82,7 @@ def random_faults(p):
 
 def time_limit_of(p):
     # After a late start, the services have the usual time to recover.
-    faults = row(p)[1] + ("4m" if p.fault.endswith(" late") else "4s") if p.fault else p.duration
+    faults = row(p)[1] + ("4m" if p.fault.endswith(" late") else "20s") if p.fault else p.duration
     return p.start_within + faults + p.settle
 
 # OPTIONS has what the file sets under x-rumormill.
@@ -91,7 +106,7 @@ experiment(
         option(span, "stay", "30s", max = "1h", help = "How long the services must then stay healthy"),
         option(span, "start_within", "3m", min = "1s", max = "1h", help = "How long the first start may take, besides each start_period"),
         option(flag, "nemesis", True, help = "Whether there are faults at all"),
-        option(flag, "crashes", True, help = "Kill, stop and restart services; off by default if they have a test template"),
+        option(flag, "crashes", True, help = "Kill, stop, restart and recreate services"),
         option(flag, "power_cuts", False, help = "Like crashes, but services also lose what they have not synced"),
         option(choice, "first_start", "mixed", choices = ["mixed", "durable", "fresh"], help = "Whether power cuts spare the first start"),
         option(flag, "clock_skew", False, help = "Also let the services' clocks jump and drift"),

@@ -83,7 +83,11 @@ impl Experiment {
     pub(super) fn setup_with(&self, parameters: Parameters, notes: &mut Notes) -> Result<Setup, Problems> {
         let peers = parameters.peers().map_err(|error| Problem::field("peers", error.to_string()))?;
         let file = self.file();
-        let mut scenario = language::scenario(&file, &self.source, &parameters.0)?;
+        let mut scenario = match language::scenario(&file, &self.source, &parameters.0) {
+            // The lines of the generated source mean nothing to the author of a Compose file.
+            Err(problem) if crate::compose::is_file_name(&file) => Err(Problem { line: None, column: None, ..problem }),
+            result => result,
+        }?;
         notes.printed = std::mem::take(&mut scenario.printed);
         let stop = match scenario.stop {
             language::Stop::TargetsMet(time_limit) => Stop { targets_met: true, time_limit },

@@ -268,7 +268,11 @@ fn fault(fault: &Fault, hosts: &[String]) -> String {
             format!("lose_pending({}, writes = {writes})", named(peers))
         }
         Fault::Reseed { peers, seed } => format!("reseed({}, {seed})", named(peers)),
-        Fault::Shutdown { peers } | Fault::Disk { peers, .. } => format!("{}({})", fault.name(), named(peers)),
+        Fault::Shutdown { peers }
+        | Fault::Disk { peers, .. }
+        | Fault::ResetConnections { peers }
+        | Fault::ForgetConnections { peers }
+        | Fault::Recreate { peers } => format!("{}({})", fault.name(), named(peers)),
         Fault::Pause { peers } => format!("pause({})", named(peers)),
         Fault::Resume { peers } => format!("resume({})", named(peers)),
         Fault::Slow { peers, by } => format!("slow({}, {})", named(peers), span(*by)),

@@ -25,6 +25,7 @@ mod journal;
 mod losses;
 mod narrate;
 mod output;
+mod own_files;
 mod power_cuts;
 mod rank;
 mod reduce;
@@ -51,6 +52,7 @@ use rumormill_sim::{Report, Settings};
 
 use analysis::{Analysis, Selection};
 use journal::{Input, Step};
+pub use own_files::OwnFiles;
 use runs::{Depth, Recorded};
 use script::Matching;
 
@@ -176,7 +178,12 @@ impl Explainer<'_> {
         if self.never_recovers() || has_no_other_clue {
             explanation.cycle = self.cycle(whole, &selection.peers);
         }
-        explanation.advice = self.advice(whole);
+        let own_files = self.own_files();
+        explanation.advice = self.advice(whole, own_files.is_some());
+        if let Some(own_files) = own_files {
+            let failed = self.report.violations.first().map_or(0, |violation| violation.peer);
+            own_files.take_blame(failed, &whole.facts.names, &mut explanation);
+        }
         explanation.remarks.extend_from_slice(&explanation.advice);
         explanation.peers = peers_to_show(&selection);
         states::add_final_states(whole, &mut explanation);
@@ -200,10 +207,18 @@ impl Explainer<'_> {
         routine::cycle(run, &self.candidates(&run.journal, named), named, self.end())
     }
 
+    /// Returns the service whose own files are to blame, if there is one.
+    fn own_files(&self) -> Option<OwnFiles> {
+        let is_service = |host| (self.subject.traits_of)(host).is_service;
+        OwnFiles::find(self.subject, &self.concrete, &self.report, &is_service, self.is_late)
+    }
+
     /// Returns the reasons to doubt that the program is to blame.
-    fn advice(&self, whole: &Recorded) -> Vec<String> {
+    fn advice(&self, whole: &Recorded, blames_files: bool) -> Vec<String> {
         let mut advice = Vec::new();
-        advice.extend(self.remark_on_power_cuts());
+        if !blames_files {
+            advice.extend(self.remark_on_power_cuts());
+        }
         if !self.omitted.is_empty() {
             advice.push(format!("Before the failure, the simulated Linux {}.", self.omitted.join(", ")));
         }

@@ -84,6 +84,16 @@ struct Narrator<'a> {
     details: &'a Details,
 }
 
+/// Whether a host's own kernel applies a fault. That is an activation without an input, as a start is.
+const fn is_applied_by_kernel(fault: &Fault) -> bool {
+    use Fault::{ForgetConnections, Pause, ResetConnections, Resume};
+    matches!(fault, Pause { .. } | Resume { .. } | ResetConnections { .. } | ForgetConnections { .. })
+}
+
+const fn is_restart(fault: &Fault) -> bool {
+    matches!(fault, Fault::Restart { .. })
+}
+
 impl Narrator<'_> {
     /// Returns the text of the message, timer or request that the step handles.
     fn input(&self) -> &str {
@@ -104,6 +114,9 @@ impl Narrator<'_> {
             Input::Start if self.step.activation == 0 => format!("{name} starts"),
             Input::Start if self.is_hit_by(|fault| matches!(fault, Fault::Restart { disk: DiskFate::Lost, .. })) => {
                 format!("{name} restarts with an empty disk")
+            }
+            Input::Start if self.is_hit_by(is_applied_by_kernel) && !self.is_hit_by(is_restart) => {
+                format!("{name} goes on")
             }
             Input::Start => format!("{name} restarts"),
             Input::Stop if self.is_hit_by(|fault| matches!(fault, Fault::Kill { .. })) => format!("{name} is killed"),

@@ -38,7 +38,15 @@ pub struct Boot {
 #[allow(missing_docs, reason = "clock_gettime(2) describes them")]
 pub struct Clocks {
     pub monotonic: u64,
-    pub realtime: u64,
+    pub realtime: i64,
+}
+
+impl Clocks {
+    /// Returns clocks that no fault has skewed.
+    #[must_use]
+    pub const fn at(time: u64) -> Self {
+        Self { monotonic: time, realtime: time.cast_signed() }
+    }
 }
 
 /// Why a kernel runs.
@@ -56,6 +64,10 @@ pub enum Input {
     Terminate,
     /// All processes end at once, which closes their connections.
     Kill,
+    /// The connections with other hosts are reset.
+    ResetConnections,
+    /// The network forgets those connections.
+    ForgetConnections,
 }
 
 /// What a kernel has done that concerns the simulator.
@@ -121,7 +133,8 @@ impl Driver {
             // On a clock that drifts, rounding can make a timer a little early.
             self.monotonic = self.monotonic.max(time);
         }
-        Clocks { monotonic: self.monotonic, realtime: cx.now.as_nanos() }
+        let realtime = cx.now.as_nanos().cast_signed() - cx.situation().clock_setback.cast_signed();
+        Clocks { monotonic: self.monotonic, realtime }
     }
 
     /// Ends an activation. `message` and `timer` wrap a packet and a monotonic time in the peer's own types.

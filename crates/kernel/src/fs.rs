@@ -88,7 +88,7 @@ pub struct FileSystem {
     is_unrecorded: bool,
     last_node: Node,
     /// The time of further changes, which the caller sets.
-    pub now: u64,
+    pub now: i64,
     /// The same on the monotonic clock.
     pub(crate) date: u64,
     /// The new records, which the caller takes.

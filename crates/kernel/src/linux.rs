@@ -131,13 +131,15 @@ impl Kernel {
             Input::Unpark => self.wake(wait::Channel::Parked),
             Input::Terminate => self.terminate_all(),
             Input::Kill => self.kill_all(guest)?,
+            Input::ResetConnections => self.network.reset_connections(),
+            Input::ForgetConnections => self.network.forget_connections(),
         }
         loop {
             self.run_threads(guest)?;
             if let Some(what) = self.refusal {
                 return Err(Stop::Unsupported(what.into()));
             }
-            self.network.answer_queries(&mut |host| guest.is_absent(host));
+            self.network.answer_queries(&mut |query| guest.answer(query));
             self.network.flush(&mut || guest.fault_point(SPLIT_WRITE));
             // A delayed packet on the loopback interface arrives only now.
             if !self.forward_network_events() {

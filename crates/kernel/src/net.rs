@@ -6,9 +6,11 @@
 #![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code, unused_imports))]
 
 mod address;
+mod congestion;
 mod delivery;
 mod icmp;
 mod listing;
+mod middlebox;
 mod name_server;
 mod options;
 mod packet;
@@ -17,7 +19,7 @@ mod shared;
 mod tcp;
 mod udp;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -31,7 +33,7 @@ pub(crate) use address::BROADCAST;
 use address::unspecified;
 pub use address::{Addresses, address_of};
 pub(crate) use icmp::Icmp;
-pub use name_server::NAME_SERVER;
+pub use name_server::{HostQuery, NAME_SERVER};
 pub use options::Options;
 pub(crate) use options::{DEFAULT_BUFFER, Tuning};
 use packet::Body;
@@ -75,6 +77,8 @@ pub struct Network {
     woken: Vec<(SocketId, Wake)>,
     /// The ports and addresses of the connections that this host has closed first.
     time_waits: BTreeMap<(u16, IpAddr), TimeWait>,
+    /// The ids of the connections that the network has [forgotten](Network::forget_connections).
+    forgotten: BTreeSet<[u32; 2]>,
 }
 
 /// What has happened to a socket.
@@ -174,7 +178,26 @@ impl Network {
             changes: 0,
             woken: Vec::new(),
             time_waits: BTreeMap::new(),
+            forgotten: BTreeSet::new(),
         }
+    }
+
+    /// Gives it other addresses than the default ones.
+    #[must_use]
+    pub fn with_addresses(self, addresses: Addresses) -> Self {
+        Self { addresses, ..self }
+    }
+
+    /// Opens a TCP socket like that of a program with `TCP_NODELAY`, for a caller that has no kernel.
+    pub fn client_socket(&mut self, is_v6: bool) -> SocketId {
+        let id = self.socket(is_v6, true);
+        if let Ok(tuning) = self.tuning(id) {
+            tuning.has_quick_acks = true;
+            tuning.grows_send_buffer = true;
+            tuning.grows_receive_buffer = true;
+            tuning.controls_congestion = true;
+        }
+        id
     }
 
     /// Whether the host has ever listened for connections, or for datagrams at a port of its choice.
@@ -220,7 +243,8 @@ impl Network {
     }
 
     fn is_own(&self, address: IpAddr) -> bool {
-        address.is_loopback() || self.addresses.host_of(address) == Some(self.addresses.owner(self.host))
+        let is_of_this_host = self.addresses.host_of(address) == Some(self.addresses.owner(self.host));
+        address.is_loopback() || is_of_this_host && self.addresses.is_spare(address) == self.addresses.has_moved()
     }
 
     pub fn listen(&mut self, id: SocketId, backlog: usize) -> Result<(), Errno> {

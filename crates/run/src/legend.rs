@@ -4,16 +4,22 @@ use rumormill_core::plan::TableFaultKind;
 use rumormill_search::{Effect, Table};
 
 /// The note for each fault whose name is not clear by itself.
-const FAULTS: [(TableFaultKind, &str); 3] = [
+const FAULTS: [(TableFaultKind, &str); 7] = [
     (TableFaultKind::Unplug, "unplug: killed without its connections being closed."),
     (TableFaultKind::PowerOff, "power off: loses what it has not synced."),
     (TableFaultKind::LateStart, "late: by 10 s."),
+    (TableFaultKind::Reset, "reset: its connections are reset."),
+    (TableFaultKind::Forget, "forget: a NAT forgets its connections, and resets whoever sends next."),
+    (TableFaultKind::Recreate, "recreate: comes back at a new address."),
+    (TableFaultKind::Rewind, "rewind: its wall clock is an hour behind."),
 ];
 
 /// The note for each effect whose cell is not clear by itself.
-const EFFECTS: [(Effect, &str); 3] = [
+const EFFECTS: [(Effect, &str); 5] = [
     (Effect::Recovers, "Seconds count from the fault's end."),
     (Effect::Restarts, "restarts: exits by itself, and works after a restart."),
+    (Effect::Unchecked, "not checked: it has no health check."),
+    (Effect::FailsRequests, "requests: those whose first attempt fails."),
     (Effect::Unknown, "not judged: another failure ended the run first."),
 ];
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::{PropertyLine, Runnable};
-use rumormill_core::plan::{Fault, Plan};
+use rumormill_core::plan::{Fault, FaultKind, Plan};
 use rumormill_core::property::Gap;
 use rumormill_sim::StopRule;
 use rumormill_trace::RunFile;
@@ -267,12 +267,7 @@ fn resolve_values(
         setup.stop = stop;
     }
     if experiment.is_compose_file() {
-        let services = protocol.services(&setup.parameters);
-        if services.is_spared_crashes {
-            run_request.values.entry("crashes".into()).or_insert(false.into());
-            setup = experiment.resolve(&run_request.values)?;
-        }
-        setup.stop.time_limit += services.start_allowance;
+        setup.stop.time_limit += protocol.services(&setup.parameters).start_allowance;
     }
     Ok(setup)
 }
@@ -306,12 +301,25 @@ fn check_plan(plan: &Plan, protocol: &dyn Runnable) -> Result<(), Problem> {
         let message = "only the hosts of servers(..) have a command line, or get ready";
         return Err(Problem::field("experiment", message).next("remove `command` and await_ready()"));
     }
+    if plan.faults.iter().any(|timed| needs_servers(&timed.fault)) && kind != Some(ProgramKind::Servers) {
+        let message = "only the hosts of servers(..) have connections to reset or forget, and can be recreated";
+        return Err(Problem::field("experiment", message).next("use partition(..), or shutdown(..) and restart(..)"));
+    }
     let needs_sites = plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Strike { .. }));
     if needs_sites && kind != Some(ProgramKind::Servers) {
         let message = "only the hosts of servers(..) have sites";
         return Err(Problem::field("experiment", message).next("replace strike() by when(..)"));
     }
     Ok(())
+}
+
+/// Whether an entry is or can cause a fault that [needs servers](Fault::needs_servers).
+fn needs_servers(fault: &Fault) -> bool {
+    match fault {
+        Fault::Nemesis(nemesis) => nemesis.kinds.iter().any(|kind| FaultKind::OF_SERVERS.contains(kind)),
+        Fault::When { faults, .. } => faults.iter().any(|timed| needs_servers(&timed.fault)),
+        _ => fault.needs_servers(),
+    }
 }
 
 /// Whether a list of checks only names exceptions, which are taken away from the experiment's own list.

@@ -1,5 +1,6 @@
 //! What the experiment of a Compose file cannot know, because it depends on the images and on a trial run.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rumormill_core::plan::TableFault;
@@ -11,8 +12,8 @@ pub struct Services {
     pub(crate) rows: Vec<TableFault>,
     /// Whether the programs bring assertions or test templates, which are meant for random faults.
     pub(crate) has_harness: bool,
-    /// Whether the services get no crashes unless the user asks for them, as at Antithesis.
-    pub(crate) is_spared_crashes: bool,
+    /// See [`TablePlan::unchecked`](rumormill_search::TablePlan::unchecked).
+    pub(crate) unchecked: BTreeMap<String, bool>,
     /// The time that the health checks add to the time limit.
     pub(crate) start_allowance: Duration,
     /// See [`Found::basis`](crate::Found::basis).

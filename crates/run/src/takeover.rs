@@ -26,6 +26,7 @@ fn domain_of(fault: &mut Fault) -> Option<(Domain, Option<&mut Peers>)> {
         Fault::Crash { peers }
         | Fault::Kill { peers }
         | Fault::Shutdown { peers }
+        | Fault::Recreate { peers }
         | Fault::Restart { peers, .. }
         | Fault::Pause { peers }
         | Fault::Resume { peers } => (Domain::Life, Some(peers)),

@@ -50,6 +50,9 @@ pub struct Counterexample {
     pub is_cut_short: bool,
     /// For a failure found by branching, the time at which the run diverged from its seed's passing run.
     pub branched_at: Option<Duration>,
+    /// The service that is to blame, if it has a pulled image and does not work from its own files.
+    #[serde(default)]
+    pub third_party: Option<String>,
 }
 
 /// The size of a plan. A restart or the healing of a link counts as a part of the fault that it ends.
@@ -124,15 +127,16 @@ impl Counterexample {
             is_minimal: true,
             is_cut_short: false,
             branched_at: None,
+            third_party: None,
         }
     }
 
     /// Describes a failure for which no time is left, without running it again.
     pub(crate) fn as_found(subject: &Subject, failed: FailedRun) -> Self {
-        let FailedRun { settings, report, reason, names, branched_at } = failed;
+        let FailedRun { settings, report, reason, names, branched_at, third_party } = failed;
         let story = explain_failure(subject, &settings, &report, names, &|| true, &|| true);
         let found = Self::with_story(subject, settings, report, story);
-        Self { reason, is_minimal: false, is_cut_short: true, branched_at, ..found }
+        Self { reason, is_minimal: false, is_cut_short: true, branched_at, third_party, ..found }
     }
 
     /// Explains what a search has found in the first half of `time`, and measures its neighbours in the rest. Even with
@@ -143,12 +147,12 @@ impl Counterexample {
         time: Option<Duration>,
         is_late: &dyn Fn() -> bool,
     ) -> Self {
-        let FailedRun { settings, report, reason, names, branched_at } = failed;
+        let FailedRun { settings, report, reason, names, branched_at, third_party } = failed;
         let subject = &search.subject;
         let is_half_over = rounds::deadline(search, time.map(|time| time / 2));
         let is_over = rounds::deadline(search, time);
         let story = explain_failure(subject, &settings, &report, names, &is_half_over, is_late);
-        let mut found = Self { branched_at, ..Self::with_story(subject, settings, report, story) };
+        let mut found = Self { branched_at, third_party, ..Self::with_story(subject, settings, report, story) };
         if found.report.outcome != Outcome::Violated {
             found.reason = reason;
         }
@@ -172,6 +176,12 @@ impl Counterexample {
     #[must_use]
     pub fn name(&self) -> String {
         Cause::of(&self.report, self.settings.seed).name()
+    }
+
+    /// Returns the cause under which a search counts the failure.
+    #[must_use]
+    pub fn cause(&self) -> Cause {
+        Cause::with_blame(&self.report, self.settings.seed, self.third_party.as_deref())
     }
 
     /// Says how far the run has been shrunk.

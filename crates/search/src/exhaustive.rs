@@ -131,7 +131,8 @@ fn check(search: &Search<'_>, options: &Options) -> Result<Verdict, ExhaustiveEr
 }
 
 fn explained(search: &Search<'_>, ViolatingRun { settings, report, reason }: ViolatingRun) -> Counterexample {
-    let failed = FailedRun { settings, report, reason, names: Default::default(), branched_at: None };
+    let failed =
+        FailedRun { settings, report, reason, names: Default::default(), branched_at: None, third_party: None };
     // The explanation tries similar runs, which can be far longer.
     Counterexample::explained(search, failed, Some(2 * search.step_time()), &|| false)
 }

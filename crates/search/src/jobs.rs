@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rumormill_core::{Instant, Outcome};
+use rumormill_explain::OwnFiles;
 use rumormill_sim::determinism::RERUN_EVERY;
 use rumormill_sim::director::{Director, Family, Survey, Turn};
 use rumormill_sim::engine::{CheckedEngine, Control, totals_of};
@@ -17,7 +18,7 @@ use rumormill_sim::subject::{Purpose, advance, guarded};
 use rumormill_sim::{Report, Settings};
 
 use crate::corpus::{Path, Reached};
-use crate::part::Failed;
+use crate::part::{Failed, FailedRun};
 use crate::table::Observation;
 use crate::{Progress, Search, Subject};
 
@@ -76,6 +77,8 @@ pub(crate) struct JobOutput {
     pub(super) fault_families: Vec<(Family, u32)>,
     pub(super) has_servers: bool,
     pub(super) failure: Option<Failed>,
+    /// A failure that does not end the search: see [`FailedRun::third_party`].
+    pub(super) third_party: Option<FailedRun>,
     /// The path of the seed or the branch that has failed.
     pub(super) failed_path: Option<Path>,
     /// The outcome to report as the seed's.
@@ -138,7 +141,8 @@ pub(crate) struct Worker<'a> {
 impl Worker<'_> {
     /// Runs a job, and the further runs that are needed to trust its result.
     pub(super) fn run_job(&self, job: &Job) -> JobOutput {
-        let output = self.run_to_verdict(job);
+        let mut output = self.run_to_verdict(job);
+        self.set_third_party_apart(&mut output);
         if let Some(failure) = &output.failure
             && let Some(settings) = failure.unrecovered_settings()
             && let Some(mut control) = self.unrecovered_without_faults(settings)
@@ -158,6 +162,21 @@ impl Worker<'_> {
             return self.audit(job.seed(), output);
         }
         output
+    }
+
+    /// Takes a failure out of a job's output if a pulled image's own files are to blame. A team cannot fix that, and
+    /// it would hide the team's own bugs.
+    fn set_third_party_apart(&self, output: &mut JobOutput) {
+        let Some(Failed::Run(run)) = &mut output.failure else { return };
+        let subject = &self.search.subject;
+        let is_third_party = |host| (subject.traits_of)(host).is_third_party;
+        let Some(damage) = OwnFiles::find(subject, &run.settings, &run.report, &is_third_party, self.is_over) else {
+            return;
+        };
+        run.third_party = Some(run.names.of(damage.host));
+        output.third_party = Some((**run).clone());
+        output.failure = None;
+        output.failed_path = None;
     }
 
     /// Audits a seed whose `first` run has passed. The seed counts as passed only if it passes again with the same
@@ -253,7 +272,7 @@ impl Worker<'_> {
             return Ok(());
         }
         output.witnessed.add(&*run);
-        output.row = Observation::of(index, &run);
+        output.row = Observation::of(&self.search.table_plan, index, &run);
         let mut failed = None;
         if run.scheduler.ended == Some(Outcome::Completed) {
             output.totals = Summary { seeds: 0, ..totals_of(&*run) };

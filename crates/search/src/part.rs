@@ -34,6 +34,9 @@ pub struct Part {
     /// The first run of each cause, if the search goes on after a failure.
     #[serde(default)]
     pub(crate) examples: Vec<FailedRun>,
+    /// The first run of each [third party](FailedRun::third_party) that has failed.
+    #[serde(default)]
+    pub(crate) third_parties: Vec<FailedRun>,
     pub(crate) causes: Vec<Cause>,
     #[serde(default)]
     pub(crate) table: Option<super::Table>,
@@ -87,6 +90,14 @@ impl Cause {
     pub fn of(report: &Report, seed: u64) -> Self {
         let cause = report.violations.first().map_or(report.outcome.name(), |violation| &violation.property);
         Self::new(cause, location_of(report.symptom()), place_of(report.symptom()), seed)
+    }
+
+    /// Like [`Cause::of`], unless a [third party](FailedRun::third_party) is to blame, whoever has shown the failure.
+    pub(crate) fn with_blame(report: &Report, seed: u64, third_party: Option<&str>) -> Self {
+        let Some(service) = third_party else { return Self::of(report, seed) };
+        let mut place = Place::default();
+        place.role = service.into();
+        Self::new("own_files", None, place, seed)
     }
 
     /// Sets the place, and the name that follows from it.
@@ -179,16 +190,23 @@ pub(crate) struct FailedRun {
     pub(crate) names: Names,
     /// For a branch, the time at which it diverged from the run of its seed.
     pub(crate) branched_at: Option<Duration>,
+    /// The service that is to blame, if it has a pulled image and does not work from its own files.
+    #[serde(default)]
+    pub(crate) third_party: Option<String>,
     /// The settings that repeat the run, with a concrete plan.
     #[serde(with = "rumormill_sim::settings::StoredSettings")]
     pub(crate) settings: Settings,
 }
 
 impl FailedRun {
+    pub(crate) fn cause(&self) -> Cause {
+        Cause::with_blame(&self.report, self.settings.seed, self.third_party.as_deref())
+    }
+
     /// Adds this run to a list, unless the list has a run of the same cause. Returns whether it was added.
     pub(crate) fn add_to(&self, examples: &mut Vec<Self>) -> bool {
-        let key = Cause::of(&self.report, 0).key();
-        let is_new = examples.iter().all(|example| Cause::of(&example.report, 0).key() != key);
+        let key = self.cause().key();
+        let is_new = examples.iter().all(|example| example.cause().key() != key);
         if is_new {
             examples.push(self.clone());
         }
@@ -211,7 +229,7 @@ impl Failed {
             None => {
                 let reason = reason(run);
                 let names = names_of(&run.shards);
-                Self::Run(Box::new(FailedRun { report, reason, names, branched_at, settings }))
+                Self::Run(Box::new(FailedRun { report, reason, names, branched_at, third_party: None, settings }))
             }
         }
     }
@@ -243,7 +261,7 @@ impl Failed {
 
     pub(crate) fn cause(&self) -> Cause {
         let (cause, seed) = match self {
-            Self::Run(run) => return Cause::of(&run.report, run.settings.seed),
+            Self::Run(run) => return run.cause(),
             Self::Nondeterminism { seed, .. } => ("nondeterminism", *seed),
             Self::Invalid { seed, .. } | Self::Stuck { seed, .. } => ("invalid", *seed),
         };

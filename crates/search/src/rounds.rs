@@ -43,7 +43,7 @@ pub(crate) fn run(search: &Search<'_>, seeds: RangeInclusive<u64>, time_budget: 
 
     while results.failure.is_none() || search.tries_all_seeds {
         // A search that goes on after a failing run leaves time to shrink it.
-        let is_over = if results.examples.is_empty() { &is_out_of_time } else { &is_time_to_shrink };
+        let is_over = if results.has_runs_to_shrink() { &is_time_to_shrink } else { &is_out_of_time };
         if is_over() {
             break;
         }
@@ -79,7 +79,7 @@ fn run_rows(
 ) -> Vec<JobOutput> {
     let divisor = if search.table_plan.shares_time { 2 } else { 1 };
     let is_over = deadline(search, time_budget.map(|budget| budget / divisor));
-    let worker = Worker { search, is_over: &is_over };
+    let is_time_to_shrink = deadline(search, time_budget.map(|budget| (budget / divisor).min(budget / 3 * 2)));
     let mut outputs: Vec<JobOutput> = Vec::new();
     for round in [Round::Calm, Round::Brief, Round::Long, Round::Pairs] {
         // Once the run without faults has passed, every fault of a single service is tried.
@@ -88,15 +88,16 @@ fn run_rows(
             Round::Brief => true,
             Round::Pairs => !search.tries_all_seeds,
         };
-        if is_skipped_after_failure && outputs.iter().any(|output| output.failure.is_some()) {
+        let has_failed = outputs.iter().any(|output| output.failure.is_some());
+        if is_skipped_after_failure && has_failed {
             break;
         }
-        let mut jobs = Vec::new();
-        for (index, (fault, _)) in search.table_plan.rows.iter().enumerate() {
-            if fault.round == round {
-                jobs.push(Job::Row { seed: *search.seeds.start(), index });
-            }
-        }
+        // Each service gets one kind of fault before any gets the next, in case the time runs out.
+        let rows = &search.table_plan.rows;
+        let mut indices = Vec::from_iter((0..rows.len()).filter(|index| rows[*index].0.round == round));
+        indices.sort_by_key(|index| rows[*index].0.kind);
+        let jobs = Vec::from_iter(indices.into_iter().map(|index| Job::Row { seed: *search.seeds.start(), index }));
+        let worker = Worker { search, is_over: if has_failed { &is_time_to_shrink } else { &is_over } };
         for mut output in executor.run_without_interleaving(&worker, &jobs) {
             planner.learn_row(&mut output);
             outputs.push(output);
@@ -130,11 +131,22 @@ struct Results {
     causes: Vec<Cause>,
     /// The first run of each cause, if the search goes on after a failure.
     examples: Vec<FailedRun>,
+    /// The first run of each third party that has failed.
+    third_parties: Vec<FailedRun>,
+    third_party_causes: Vec<Cause>,
     table: Option<Table>,
 }
 
 impl Results {
+    fn has_runs_to_shrink(&self) -> bool {
+        !self.examples.is_empty() || !self.third_parties.is_empty()
+    }
+
     fn add(&mut self, mut output: JobOutput) {
+        if let Some(run) = &output.third_party {
+            run.cause().add_to(&mut self.third_party_causes);
+            run.add_to(&mut self.third_parties);
+        }
         self.summary.add(&mut output.totals);
         self.witnessed.merge(output.witnessed);
         if self.failure.is_none() {
@@ -182,7 +194,9 @@ impl Results {
         {
             self.causes.push(failed.cause());
         }
+        self.causes.append(&mut self.third_party_causes);
         Part {
+            third_parties: self.third_parties,
             totals: self.summary.totals().map(|count| *count),
             activity: self.summary.activity,
             witnessed: self.witnessed,

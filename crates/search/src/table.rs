@@ -54,6 +54,9 @@ pub struct Cell {
     pub effect: Effect,
     /// If the service recovers or restarts: the time from the fault's end until it works for good.
     pub seconds: Option<f64>,
+    /// In the column of the HTTP requests: how many first attempts have failed, and how many there were.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requests: Option<[u64; 2]>,
 }
 
 /// How a service reacts to a fault.
@@ -63,6 +66,10 @@ pub struct Cell {
 pub enum Effect {
     /// None of the service's checks fails.
     Unaffected,
+    /// The service runs, but nothing checks whether it works.
+    Unchecked,
+    /// Some HTTP requests fail at first.
+    FailsRequests,
     /// The service fails for a while.
     Recovers,
     /// The service exits by itself, and works after a restart.
@@ -76,8 +83,13 @@ pub enum Effect {
 
 impl fmt::Display for Cell {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some([failed, sent]) = self.requests {
+            return write!(f, "{failed} of {sent} fail");
+        }
         match self.effect {
             Effect::Unaffected => f.write_str("unaffected"),
+            Effect::Unchecked => f.write_str("not checked"),
+            Effect::FailsRequests => f.write_str("some fail"),
             Effect::Recovers => write!(f, "recovers after {:.0} s", self.seconds.unwrap_or_default()),
             Effect::Restarts => f.write_str("restarts"),
             Effect::NeverRecovers => f.write_str("never recovers"),
@@ -93,6 +105,8 @@ pub struct TablePlan {
     pub rows: Vec<(TableFault, Settings)>,
     /// Whether the rows leave half of the time budget to the seeds. They do if the services have a test harness.
     pub shares_time: bool,
+    /// The services that have no health check, each with whether it at least has a port to watch.
+    pub unchecked: BTreeMap<String, bool>,
 }
 
 impl TablePlan {
@@ -134,7 +148,7 @@ pub(crate) struct Observation {
 impl Observation {
     /// Reads a run that has ended, and has recorded its activity. Returns `None` if it has not tracked its services'
     /// health.
-    pub(crate) fn of(index: usize, run: &CheckedEngine) -> Option<Self> {
+    pub(crate) fn of(table_plan: &TablePlan, index: usize, run: &CheckedEngine) -> Option<Self> {
         let recovery = Director::of(run)?.recovery()?;
         let report = run.report();
         let names = names_of(&run.shards);
@@ -147,7 +161,18 @@ impl Observation {
         for (&(peer, is_of_tests), changes) in &recovery.changes {
             let name = names.of(peer);
             let column = if is_of_tests { format!("tests in {name}") } else { name.to_string() };
-            cells.insert((peer, column), judge.cell(changes, was_frozen(run, peer))?);
+            let mut cell = judge.cell(changes, was_frozen(run, peer))?;
+            if let Some(&has_port) = table_plan.unchecked.get(&column)
+                && (cell.effect == Effect::Unaffected || cell.effect == Effect::Recovers && !has_port)
+            {
+                cell = Cell { effect: Effect::Unchecked, ..Cell::default() };
+            }
+            cells.insert((peer, column), cell);
+        }
+        if let Some(requests) = recovery.requests {
+            let effect = if requests.failed > 0 { Effect::FailsRequests } else { Effect::Unaffected };
+            let cell = Cell { effect, seconds: None, requests: Some([requests.failed, requests.sent]) };
+            cells.insert((requests.client, "requests".into()), cell);
         }
         let failure = without_output(report.failure_text()).lines().next().map(String::from);
         Some(Self { index, cells, failure })
@@ -184,7 +209,9 @@ struct Judge {
 impl Judge {
     /// Returns the cell of a service, given the changes of its health with their times. Returns `None` if it has none.
     fn cell(&self, changes: &[(u64, Health)], was_frozen: bool) -> Option<Cell> {
-        let &(last_change, last_health) = changes.last()?;
+        let &(_, last_health) = changes.last()?;
+        // Tests must pass several times, but they work from the first of those passes on.
+        let &(last_change, _) = changes.iter().rev().take_while(|(_, health)| *health == last_health).last()?;
         let effect = match last_health {
             Health::Lost => Effect::NeverRecovers,
             _ if !self.has_recovery_begun && !self.is_time_up => Effect::Unknown,
@@ -199,7 +226,7 @@ impl Judge {
         if matches!(effect, Effect::Recovers | Effect::Restarts) {
             seconds = Some(Duration::from_nanos(last_change.saturating_sub(self.fault_time.end)).as_secs_f64());
         }
-        Some(Cell { effect, seconds })
+        Some(Cell { effect, seconds, requests: None })
     }
 
     /// Whether a service has changed to this health since the fault began.
@@ -240,7 +267,7 @@ fn only_pairs_can_be_missing_from_a_pass_without_a_harness() {
     let (single, pair) = ("kill a for 9s", "kill a and b for 2s");
     let has_gap = |untried: &str, shares_time| {
         let table = Table { untried: vec![untried.into()], ..Table::default() };
-        TablePlan { rows: rows.clone(), shares_time }.gap_of(&table).is_some()
+        TablePlan { rows: rows.clone(), shares_time, ..TablePlan::default() }.gap_of(&table).is_some()
     };
     assert_eq!([has_gap(single, false), has_gap(pair, false), has_gap(single, true)], [true, false, false]);
 }

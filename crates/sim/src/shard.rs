@@ -142,6 +142,8 @@ pub struct Shard<P: Protocol, F: Layout<P>> {
     pub(crate) fault_points: fault_points::FaultPoints,
     /// The time of the last [`Fault::Reseed`].
     reseeded_at: u64,
+    /// Whether a fault has happened. Only hosts ask, so a saved run does not keep this.
+    is_disturbed: bool,
     /// The number of [`Fault::Wait`]s still to come.
     pub(crate) waits: u32,
     /// The number of peers that have delayed their graceful stop, and whether the current handler has.
@@ -259,6 +261,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             sessions,
             fault_points: Default::default(),
             reseeded_at: u64::MAX,
+            is_disturbed: false,
             waits: 0,
             stopping: 0,
             delays_stop: false.into(),
@@ -337,6 +340,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             sessions: self.sessions.clone(),
             fault_points: self.fault_points.clone(),
             reseeded_at: self.reseeded_at,
+            is_disturbed: self.is_disturbed,
             waits: self.waits,
             stopping: self.stopping,
             delays_stop: false.into(),

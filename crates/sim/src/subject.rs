@@ -71,6 +71,8 @@ pub struct Subject {
     pub has_races: bool,
     /// Says where the threads of a host wait.
     pub waits: fn(&dyn Any) -> Option<String>,
+    /// Describes the host with a number.
+    pub traits_of: Arc<dyn Fn(u32) -> HostTraits + Send + Sync>,
     gauge: Option<fn(&Dynamic) -> u64>,
     /// The source of code coverage, if a search records the code that the peers reach.
     pub code_guidance: Option<Arc<dyn CodeGuidance>>,
@@ -78,6 +80,17 @@ pub struct Subject {
     /// False for peers in other processes, whose messages are already bytes.
     has_own_codec: bool,
     home: Option<Arc<Home>>,
+}
+
+/// What the blame for a failure depends on, of one host.
+#[derive(Clone, Copy, Default)]
+pub struct HostTraits {
+    /// Whether a crash only kills it, and so loses none of its files.
+    pub keeps_files: bool,
+    /// Whether it is a service of a Compose file.
+    pub is_service: bool,
+    /// Whether its image is pulled, although others are built. Its bugs are then not the team's own.
+    pub is_third_party: bool,
 }
 
 /// Performs a job on the thread where the subject's runs are fastest.
@@ -166,6 +179,7 @@ impl Subject {
             hides_idle_steps: false,
             has_races: false,
             waits: |_| None,
+            traits_of: Arc::new(|_| HostTraits::default()),
             gauge: None,
             code_guidance: None,
             is_coverage_derived: false,
@@ -314,6 +328,12 @@ impl Subject {
         Self { waits, ..self }
     }
 
+    /// Sets [`Subject::traits_of`].
+    #[must_use]
+    pub fn with_host_traits(self, traits_of: impl Fn(u32) -> HostTraits + Send + Sync + 'static) -> Self {
+        Self { traits_of: Arc::new(traits_of), ..self }
+    }
+
     /// Lets a search count the work of a peer since its start, such as its system calls, besides its activations.
     #[must_use]
     pub fn with_gauge(self, gauge: fn(&Dynamic) -> u64) -> Self {
@@ -352,6 +372,7 @@ impl Subject {
             interleave: None,
             code_guidance: self.code_guidance.clone(),
             home: self.home.clone(),
+            traits_of: Arc::clone(&self.traits_of),
             ..*self
         };
         subject.sampling(&RUNTIME_PROPERTIES)

@@ -31,16 +31,17 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::{Hazards, Tactic, Tactics};
+use rumormill_core::plan::{Hazards, INTACT_FILES, Tactic, Tactics};
 use rumormill_core::secrets::Masks;
 use rumormill_core::{ParameterError, Parameters};
 use rumormill_kernel::linux::{Safeguard, SafeguardsUsed};
 use rumormill_kernel::net::Addresses;
+use rumormill_sim::subject::HostTraits;
 
 use crate::code_coverage::CodeCoverage;
 use crate::reuse::memo::Memo;
 use crate::runner::Runners;
-use crate::{Code, Config, Environment, OpenImage, SNAPSHOT_BYTES, lock};
+use crate::{Code, Config, Environment, HttpSettings, NewHttpClient, OpenImage, Role, SNAPSHOT_BYTES, lock};
 use copies::Copies;
 use declared::{Declared, Servers};
 use installation::Installation;
@@ -61,9 +62,13 @@ pub struct Deployment {
     /// The real paths that its hosts see, even in a [data folder](data_folders).
     visible: Vec<PathBuf>,
     addresses: Addresses,
+    /// The hosts without placeholders, by their index. Each knows all names, so building them for each run would
+    /// cost the square of their number.
+    literal_hosts: Mutex<BTreeMap<usize, HostSpec>>,
     masks: Masks,
     pub(crate) own_tests: OwnTests,
     pub(crate) workload: Option<Workload>,
+    new_http_client: Option<NewHttpClient>,
     pub(crate) nodes: Option<Box<dyn NodeTest>>,
     pub(crate) code: Option<Arc<Code>>,
     /// See [`Deployment::with_former_switch_points`].
@@ -92,8 +97,12 @@ pub struct Deployment {
 
 impl Deployment {
     pub(crate) fn new(declared: Vec<Declared>, folder: &Path, timeout: Duration) -> Self {
+        let chosen = Vec::from_iter(declared.iter().map(|host| host.address));
+        let has_services = declared.iter().any(|host| host.from_compose);
         Self {
-            addresses: Addresses::new(&Vec::from_iter(declared.iter().map(|host| host.address))),
+            addresses: if has_services { Addresses::with_spares(&chosen) } else { Addresses::new(&chosen) },
+            literal_hosts: Mutex::default(),
+            new_http_client: None,
             masks: Masks::NONE,
             own_tests: OwnTests::default(),
             declared,
@@ -131,6 +140,7 @@ impl Deployment {
         folder: &Path,
         timeout: Duration,
         open: OpenImage<'_>,
+        new_http_client: NewHttpClient,
     ) -> Result<Arc<Self>, String> {
         let mut servers = Servers::read(&arguments)?;
         let visible = Vec::from_iter(servers.visible.iter().map(|path| folder.join(path)));
@@ -162,6 +172,7 @@ impl Deployment {
         let has_power_cuts = power_cuts.unwrap_or(true);
         let mut deployment = Self {
             workload,
+            new_http_client: Some(new_http_client),
             has_power_cuts,
             hazards,
             tactics_warning,
@@ -228,7 +239,7 @@ impl Deployment {
     /// Whether any host inherits variables. One with an image does not.
     #[must_use]
     pub fn inherits(&self) -> bool {
-        self.declared.iter().any(|host| host.container.is_none())
+        self.declared.iter().any(|host| host.container.is_none() && host.requests.is_none())
     }
 
     /// Makes the programs inherit these variables instead of this process's.
@@ -266,6 +277,24 @@ impl Deployment {
     /// Whether their client is `http_client(..)`.
     pub(crate) fn has_requests(&self) -> bool {
         self.workload.as_ref().is_some_and(|workload| workload.is_of_requests)
+    }
+
+    /// Returns the role of a host if that is `http_client(..)`.
+    pub(crate) fn http_client(&self, number: u32, is_rehearsal: bool) -> Option<Box<dyn Role>> {
+        let requests = self.declared(number).requests.clone()?;
+        let rehearsed = if is_rehearsal { None } else { Some(self.rehearsed()) };
+        Some(self.new_http_client?(HttpSettings { requests, rehearsed }))
+    }
+
+    /// Describes the host with this number, for the blame of a failure.
+    #[must_use]
+    pub fn traits_of(&self, number: u32) -> HostTraits {
+        let host = self.declared(number);
+        HostTraits {
+            keeps_files: !self.has_power_cuts || host.power_cuts == Some(false),
+            is_service: host.from_compose,
+            is_third_party: host.from_compose && !host.is_built && self.declared.iter().any(|other| other.is_built),
+        }
     }
 
     /// Whether the programs have clients, and no final reads of their own.
@@ -335,6 +364,7 @@ impl Deployment {
             (0..names.len()).map(|index| self.host(&names, index, parameters).map_err(|why| wrong("protocol", why)));
         let mut config = Config::new(Arc::clone(self), hosts.collect::<Result<_, _>>()?);
         config.watches_health = self.watches_health(parameters);
+        config.intact_host = parameters.count(INTACT_FILES).ok().map(|number| number as u32);
         config.has_test_load = parameters.flag("test_load").unwrap_or(true);
         config.stay = parameters.span("stay").unwrap_or(config.stay);
         if let Some(hazards) = &mut config.hazards {
@@ -383,7 +413,7 @@ impl Deployment {
     #[must_use]
     pub fn hashes(&self) -> BTreeMap<String, String> {
         let mut files = BTreeMap::from_iter(self.workload.as_ref().and_then(Workload::file));
-        let installed = self.declared.iter().filter(|host| host.container.is_none());
+        let installed = self.declared.iter().filter(|host| host.container.is_none() && host.requests.is_none());
         for (host, command) in installed.flat_map(|host| host.commands().map(move |command| (host, command))) {
             let program = self.executable(&command[0]);
             let script = program.as_deref().and_then(|program| self.installation.real_file(program));

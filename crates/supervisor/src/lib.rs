@@ -42,6 +42,7 @@ pub use {
     deployment::waits::{await_last_entry, await_ready},
     machine::harness::Request,
     peer::events::{Message, RoleTimer, Timer},
+    peer::http_client::{HttpSettings, NewHttpClient, Rehearsed},
     peer::inspect::inquire,
     peer::{Config, Seen, Supervised},
     reuse::shared_start::share_start,

@@ -7,6 +7,7 @@ mod config;
 mod endings;
 mod endpoints;
 pub(crate) mod events;
+pub(crate) mod http_client;
 pub(crate) mod inspect;
 mod launch;
 pub(crate) mod log;
@@ -14,6 +15,7 @@ mod novelty;
 mod recovery;
 mod startup;
 pub(crate) mod tail;
+mod traffic;
 mod turn;
 
 use std::any::Any;
@@ -26,6 +28,7 @@ use rumormill_core::facts::{ClientCall, Complaint, Refusal};
 use rumormill_core::plan::{Ending, Timing};
 use rumormill_core::{Context, Duration, Instant, Never, PeerId, Protocol, Rng};
 use rumormill_kernel::driver::{Driver, Input};
+use rumormill_kernel::net::Packet;
 use rumormill_kernel::state::HostState;
 use serde_json::Value;
 
@@ -82,6 +85,8 @@ pub struct Supervised {
     pub(crate) last_exit: Option<String>,
     /// Whether the command has exited with 0 at some time in this life.
     pub(crate) has_ended_well: bool,
+    /// Whether the others have started without it, since it is optional and has not got ready.
+    pub(crate) is_left_out: bool,
     /// The ports at which other hosts can connect.
     pub(crate) ports: Vec<u16>,
     /// The time that it has to recover, once the faults have ended.
@@ -91,6 +96,8 @@ pub struct Supervised {
     is_frozen: bool,
     alarm: recovery::Alarm,
     commands: actions::Commands,
+    /// See [`Supervised::end_rehearsal`].
+    pub(crate) rehearsal: Option<Result<http_client::Rehearsed, String>>,
 
     pub(crate) tail: Tail,
     assertions: assertions::Assertions,
@@ -127,6 +134,7 @@ impl Supervised {
             ran_for: Duration::ZERO,
             last_exit: None,
             has_ended_well: false,
+            is_left_out: false,
             ports: Vec::new(),
             calm: None,
             is_recovering: false,
@@ -137,6 +145,7 @@ impl Supervised {
             startup: Default::default(),
             has_rested: false,
             commands: Default::default(),
+            rehearsal: None,
             assertions: Default::default(),
             lives: Weak::new(),
             roles: Vec::new(),
@@ -241,12 +250,21 @@ impl Supervised {
         }
     }
 
+    /// Passes a packet to the role that has its own sockets, or else to the kernel.
+    fn receive(&mut self, cx: &mut Context<'_, Self>, from: u32, mut packet: Packet) {
+        if self.is_behind_nat(cx.config) {
+            packet.translate(false, false);
+        }
+        let is_taken = self.roles.iter_mut().any(|role| role.takes_packet(cx, from, &packet));
+        self.run(cx, if is_taken { None } else { Some(Input::Packet(from, packet)) });
+    }
+
     pub(crate) fn order(&mut self, cx: &mut Context<'_, Self>, order: String) {
         self.activate(cx, Some(Cause::Order(order)), None);
     }
 
     /// Tells the final reads that the host is a client, or the summary whether its program is still running.
-    pub(crate) fn report_status(&self, cx: &mut Context<'_, Self>, note: &'static str) {
+    pub fn report_status(&self, cx: &mut Context<'_, Self>, note: &'static str) {
         if cx.situation().has(Behaviour::StatusNotes) {
             cx.publish(note, (!self.fate.has_ended).into(), format_args!("{}", self.name(cx.config)));
         }
@@ -266,7 +284,7 @@ impl Protocol for Supervised {
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, Message(body, _): Message) {
         match body {
-            Body::Packet(packet) => self.run(cx, Some(Input::Packet(from.0 as u32, packet))),
+            Body::Packet(packet) => self.receive(cx, from.0 as u32, packet),
             Body::Json(_, line) => {
                 self.tell_roles(|role, host| role.on_message(host, cx, &line));
                 self.run(cx, None);

@@ -6,7 +6,6 @@
 mod client;
 pub(crate) mod container;
 pub(crate) mod hosted;
-pub(crate) mod rehearsal;
 pub(crate) mod self_tested;
 pub(crate) mod server;
 pub(crate) mod tester;
@@ -17,6 +16,7 @@ use std::sync::Arc;
 
 use rumormill_core::Context;
 use rumormill_kernel::linux::VolumeUpdate;
+use rumormill_kernel::net::Packet;
 use serde_json::Value;
 
 use crate::machine::activation::Cause;
@@ -35,7 +35,7 @@ pub(crate) fn cast(config: &Config, number: u32) -> Vec<Box<dyn Role>> {
     let mut roles: Vec<Box<dyn Role>> = vec![match &config.cluster {
         Some(cluster) => Arc::clone(cluster).role(number),
         None if deployment.code.is_some() => Box::new(hosted::Hosted::default()),
-        None if declared.requests.is_some() && config.is_rehearsal => Box::new(rehearsal::Rehearsal::default()),
+        None if let Some(client) = deployment.http_client(number, config.is_rehearsal) => client,
         None if declared.client => Box::new(client::Client::default()),
         None => Box::new(server::Server::default()),
     }];
@@ -114,6 +114,11 @@ pub trait Role: Any + Send + Sync {
 
     /// The role of another host has sent a [message](Supervised::message).
     fn on_message(&mut self, host: &mut Supervised, cx: &mut Cx<'_>, line: &str) {}
+
+    /// Returns whether a packet is for the role's own sockets, and not for the host's kernel.
+    fn takes_packet(&mut self, cx: &Cx<'_>, from: u32, packet: &Packet) -> bool {
+        false
+    }
 
     /// The programs have nothing to do. Returns a command that is to start or to end now.
     fn step(&mut self, host: &mut Supervised, cx: &mut Cx<'_>) -> Option<Next> {

@@ -42,6 +42,7 @@ services:
   client:
     image: sh:1
     command: sh -c "sleep 1; for it in 172.20.0.5 db other named; do redis-cli -h $$it ping; done"
+    networks: [back]
   db:
     image: sh:1
     container_name: named

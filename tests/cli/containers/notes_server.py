@@ -1,5 +1,6 @@
 """An HTTP service that keeps notes in a file. Its argument chooses how it behaves."""
 
+import itertools
 import json
 import os
 import sys
@@ -13,7 +14,11 @@ TOKEN = os.urandom(4).hex()
 LOG = open("notes", "a+", buffering=1)  # noqa: SIM115
 LOG.seek(0)
 notes = LOG.read().split()
-COPIES = 2 if MODE == "doubles-all" and notes else 1
+HAS_RESTARTED = bool(notes)
+COPIES = 2 if MODE == "doubles-all" and HAS_RESTARTED else 1
+REQUESTS = itertools.count()
+with open("starts", "a") as starts:
+    starts.write("x")
 
 
 def store(note):
@@ -38,10 +43,25 @@ class Handler(BaseHTTPRequestHandler):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         if self.path == "/login":
             return self.reply(200, {"session": {"token": TOKEN}})
+        if self.path == "/old":
+            return self.reply(307, "", [("Location", "notes")])
+        if self.path == "/private":
+            return self.reply(302, "", [("Location", "/login")])
         if self.path != "/notes":
             return self.reply(404, "no such page")
         if MODE == "guarded" and self.headers["Authorization"] != f"Bearer {TOKEN}":
             return self.reply(401, "log in first")
+        if MODE == "recycles" and next(REQUESTS) % 50 == 49:
+            return None
+        # After a restart, the first forms fail. The page that a successful one leads to always does.
+        if MODE == "forms" and HAS_RESTARTED and next(REQUESTS) < 3:
+            return self.reply(302, "", [("Location", "/html")])
+        if MODE == "forms":
+            notes.append(body["text"])
+            LOG.write(body["text"] + "\n")
+            return self.reply(302, "", [("Location", f"/broken/{len(notes)}")])
+        if MODE == "drops" and os.path.getsize("starts") > 1:
+            return self.reply(202, {})
         if MODE == "delays":
             threading.Timer(5, store, [body["text"]]).start()
             return self.reply(202, {})
@@ -59,6 +79,8 @@ class Handler(BaseHTTPRequestHandler):
             self.reply(200, records[7 * page : 7 * page + 7], more)
         elif kind == "html":
             self.reply(200, "".join(f"<a href=/by-text/{note}>{note}</a>" for note in notes * COPIES))
+        elif kind == "broken":
+            self.reply(503, "")
         elif kind == "first":
             self.reply(200, records[:50])
         elif argument:
@@ -69,4 +91,12 @@ class Handler(BaseHTTPRequestHandler):
 
 TCPServer.allow_reuse_address = True
 TCPServer.request_queue_size = 99
-TCPServer(("", 80), Handler).serve_forever()
+server = TCPServer(("", 80), Handler)
+if MODE.startswith("TLS"):
+    import ssl
+
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.maximum_version = ssl.TLSVersion[MODE]
+    context.load_cert_chain("key.pem")
+    server.socket = context.wrap_socket(server.socket, server_side=True)
+server.serve_forever()

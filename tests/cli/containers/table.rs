@@ -39,6 +39,7 @@ fn a_failing_row_heads_the_failure_and_its_command_replays_it() {
     assert!(line("fault ").split_whitespace().eq(["fault", "db", "api"]), "{out}");
     assert!(line("kill db for 2s ").ends_with("never recovers"), "{out}");
     assert!(line("freeze db for 2s ").ends_with("unaffected"), "{out}");
+    assert!(line("cut off api for 3s ").contains(" not checked "), "{out}");
     assert!(line("FAILED: api never recovered").ends_with("(in the row `stop db for 2s`)"), "{out}");
     assert!(out.contains("1 more row not tried") && out.ends_with("exit 1\n"), "{out}");
 
@@ -49,7 +50,7 @@ fn a_failing_row_heads_the_failure_and_its_command_replays_it() {
     project.run("logs latest api").expect(0).expect_stdout(&["! api is well", "! api never recovers"]);
 
     let page = project.read("r.html");
-    assert_eq!(page.matches("<span>never recovers</span>").count(), 5);
+    assert_eq!(page.matches("<span>never recovers</span>").count(), 6);
     assert_eq!(page.matches("--seed 7 --fault").count(), page.matches("</summary></details></th>").count());
     assert!(page.contains("<h1>my &lt;app&gt;.yaml") && !page.contains("<app>"));
     assert!(page.contains("<b>Failed:</b> api never recovered"), "the failing run is missing");
@@ -62,8 +63,8 @@ fn a_pass_ends_with_its_basis_and_one_seed_has_no_table() {
         project.run(&format!("explore 'my <app>.yaml' {BRIEF} --crashes no --threads 1 --no-guidance {options}"))
     };
     let out = explore("--seeds 1..2 --report r.html").expect(0).expect_stderr(&["random faults follow"]).out;
-    assert!(out.contains("\nNo failure in 18 runs") && !out.contains("handler calls"), "{out}");
-    assert!(out.contains("add --crashes.\nA rarer bug needs"), "{out}");
+    assert!(out.contains("\nNo failure in 22 runs") && !out.contains("handler calls"), "{out}");
+    assert!(out.contains("add --crashes.\nPower cuts, which lose"), "{out}");
     let page = project.read("r.html");
     assert!(page.contains("No data was checked") && page.contains("<summary>freeze db for 2s"));
 

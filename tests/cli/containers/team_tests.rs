@@ -75,3 +75,15 @@ fn one_lucky_pass_is_no_recovery() {
     let project = project(&format!("{is_lucky} || {{ {IS_FIRST_START}; }}"));
     project.run(&format!("{RUN} --no-record --test tests")).expect(1).expect_stdout(&["FAILED test_cart"]);
 }
+
+#[test]
+fn tests_have_recovered_with_their_first_pass() {
+    let project = project("test -s /v/up");
+    let explore =
+        "explore compose.yaml --test tests --json --within 15s --stay 30s --outage 3s --seeds 1..1 --threads 1";
+    let found = project.run(&format!("{explore} --duration 1s")).expect(0).json();
+    let rows = found["table"]["rows"].as_array().unwrap();
+    let cells = &rows.iter().find(|row| row["fault"] == "kill app for 2s").unwrap()["cells"];
+    let [app, tests] = [0, 1].map(|column| cells[column]["seconds"].as_f64().unwrap_or_else(|| panic!("{cells}")));
+    assert!(tests < app + 1.0, "{cells}");
+}

@@ -36,7 +36,7 @@ fn commands_run_by_the_rules_of_their_prefixes() {
         ("a/main/helper_a", "false"),
         ("b/other/anytime_b", "test ! -e first"),
     ]);
-    let output = project.run(&format!("{EXPLORE} --settle 0s --seeds 1..40 --no-guidance")).expect(0);
+    let output = project.run(&format!("{EXPLORE} --crashes=false --settle 0s --seeds 1..40 --no-guidance")).expect(0);
     output.expect_stdout(&["9 of 9 assertions reached"]);
 }
 
@@ -66,7 +66,7 @@ fn stop_faults_gives_a_time_without_any() {
     let timed = "start=$(date +%s%3N); sleep 0.3; test $(($(date +%s%3N) - start)) -lt 320";
     for (request, code) in [("$ANTITHESIS_STOP_FAULTS 0.5", 0), (":", 1), ("$ANTITHESIS_STOP_FAULTS soon", 2)] {
         let project = project(&[("a/main/serial_driver_a", &format!("sleep 0.3; {request}; {timed}"))]);
-        project.run(&format!("{EXPLORE} --seeds 1..20 --no-guidance")).expect(code);
+        project.run(&format!("{EXPLORE} --crashes=false --seeds 1..20 --no-guidance")).expect(code);
     }
 }
 
@@ -89,10 +89,10 @@ fn a_template_that_cannot_check_is_no_pass() {
 #[test]
 fn a_pass_without_crashes_says_so() {
     let project = project(&[("a/main/parallel_driver_a", "sleep 0.5")]);
-    for (option, is_advised) in [("", true), ("--crashes", false), ("--power-cuts", false)] {
+    for (option, is_advised) in [("--crashes=false", true), ("", false), ("--power-cuts", false)] {
         let output = project.run(&format!("{EXPLORE} --seeds 1..2 --no-guidance {option}")).expect(0);
         assert_eq!(output.out.contains("No crashes were tried; add --crashes"), is_advised, "{output:#?}");
-        output.expect_stderr(&["if crashes are turned on, they spare the hosts that only run tests (a)"]);
+        output.expect_stderr(&["crashes spare the hosts that only run tests (a)"]);
     }
 }
 
@@ -102,5 +102,5 @@ fn a_template_needs_no_setup_complete_and_gets_a_table() {
     project.script("entry", "exec sleep infinity");
     let found = project.run("explore compose.yaml --seeds 1..1 --threads 1 --json").expect(0).json();
     let rows = found["table"]["rows"].to_string();
-    assert!(rows.contains("freeze b for 70s") && !rows.contains("kill"), "{rows}");
+    assert!(rows.contains("freeze b for 70s") && rows.contains("kill b for 2s"), "{rows}");
 }

@@ -64,6 +64,9 @@ export type Fault =
   | { restart: { peers: Peers; disk: "kept" | "lost" } }
   | { kill: { peers: Peers } }
   | { shutdown: { peers: Peers } }
+  | { reset_connections: { peers: Peers } }
+  | { forget_connections: { peers: Peers } }
+  | { recreate: { peers: Peers } }
   | { disk: { peers: Peers; fault: DiskFault } }
   | { pause: { peers: Peers } }
   | { resume: { peers: Peers } }

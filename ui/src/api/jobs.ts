@@ -64,7 +64,14 @@ export interface FaultRow {
   /** As the parameter `fault`, this text repeats the run. */
   fault: string;
   cells: {
-    effect: "unaffected" | "recovers" | "restarts" | "never_recovers" | "unknown";
+    effect:
+      | "unaffected"
+      | "unchecked"
+      | "fails_requests"
+      | "recovers"
+      | "restarts"
+      | "never_recovers"
+      | "unknown";
     text: string;
   }[];
   failure: string | null;

@@ -170,6 +170,11 @@ export function describeFault(fault: Fault, size = Number.POSITIVE_INFINITY): st
   }
   if ("kill" in fault) return clause(fault.kill.peers, ["are", "is"], " killed");
   if ("shutdown" in fault) return clause(fault.shutdown.peers, ["shut", "shuts"], " down");
+  if ("recreate" in fault) return clause(fault.recreate.peers, ["are", "is"], " recreated");
+  if ("reset_connections" in fault)
+    return `the connections of ${describePeers(fault.reset_connections.peers)} are reset`;
+  if ("forget_connections" in fault)
+    return `the network forgets the connections of ${describePeers(fault.forget_connections.peers)}`;
   if ("disk" in fault)
     return `disk of ${describePeers(fault.disk.peers)}: ${describeDiskFault(fault.disk.fault)}`;
   if ("pause" in fault) return clause(fault.pause.peers, ["pause", "pauses"]);

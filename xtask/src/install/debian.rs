@@ -11,7 +11,7 @@ use crate::command::{Runner, find};
 use crate::tiers::Tier;
 
 /// What the Rust tests of `.ci/run` use. Each package comes with one of its programs or files.
-const CI: [(&str, &str); 16] = [
+const CI: [(&str, &str); 17] = [
     ("busybox", "busybox"),
     ("etcd-server", "/usr/bin/etcd"),
     ("g++", "c++"),
@@ -19,6 +19,7 @@ const CI: [(&str, &str); 16] = [
     ("iproute2", "ip"),
     ("musl-tools", "musl-gcc"),
     ("nginx-light", "/usr/sbin/nginx"),
+    ("openssl", "openssl"),
     ("python3-flask", "/usr/lib/python3/dist-packages/flask"),
     ("python3-gunicorn", "/usr/lib/python3/dist-packages/gunicorn"),
     ("python3-psycopg2", "/usr/lib/python3/dist-packages/psycopg2"),

@@ -1,5 +1,6 @@
 //! Checks that calls succeed again after the last fault.
 
+use rumormill_core::facts::health::DIAGNOSIS;
 use rumormill_core::facts::{ClientCall, Complaint};
 use rumormill_core::plan::words::span;
 use rumormill_core::property::{Evidence, Monitor, Property};
@@ -51,6 +52,8 @@ struct Recovery {
     /// The peer that was asked, if all unanswered calls had the same callee.
     callee: Option<u32>,
     refusal: Option<String>,
+    /// Why the latest call has failed, in the words of a client that knows.
+    diagnosis: String,
     /// The id of that call, if a violation cites it.
     cited: Option<u64>,
 }
@@ -85,6 +88,7 @@ impl Monitor for Recovery {
                 (self.unanswered, self.has_succeeded) = (None, true);
             }
             (Kind::Note, COMPLETED | GAVE_UP) => self.refusal = Some(quoted(&event.text)),
+            (Kind::Note, DIAGNOSIS) => self.diagnosis = event.text.to_string(),
             (Kind::Fault, "wait" | "retime") => {}
             (Kind::Fault, "convergence") => self.unanswered = None,
             (Kind::Fault, _) if self.is_waiting && call().is_some() => {}
@@ -106,6 +110,13 @@ impl Monitor for Recovery {
         let Some((first, last)) = self.unanswered.filter(|&(first, last)| first + self.within <= last) else {
             return Ok(());
         };
+        if !self.diagnosis.is_empty() {
+            return Err(Complaint::anomaly(
+                "",
+                self.cited,
+                format!("no request succeeds any more: {}", self.diagnosis),
+            ));
+        }
         let [first, last] = [first, last].map(|instant| span(Duration::from_nanos(instant.as_nanos())));
         let reply = self.refusal.as_ref().map(|reply| format!(" (the last reply: {reply})")).unwrap_or_default();
         let callee = self.callee.as_ref().map(|callee| format!(" at peer {callee}")).unwrap_or_default();

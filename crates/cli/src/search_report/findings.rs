@@ -157,6 +157,24 @@ pub(super) fn print(found: &Found, findings: &[Finding]) {
     }
 }
 
+/// Returns the failure of a finding, if a pulled image is to blame for it.
+pub(super) fn third_party_failure<'a>(found: &'a Found, finding: &Finding) -> Option<&'a Failure> {
+    failure_named(found, &finding.name).filter(|failure| failure.is_third_party)
+}
+
+/// Lists the findings of pulled images, each with the line that accepts it.
+pub(super) fn print_apart(found: &Found, findings: &[Finding]) {
+    if !findings.is_empty() {
+        output::line("The search went on past these failures of pulled images, which fail it until you accept them:");
+    }
+    for finding in findings {
+        print_one(found, finding);
+        if let Some(advice) = third_party_failure(found, finding).and_then(|failure| failure.advice.first()) {
+            output::line(&format!("{:9}{advice}", ""));
+        }
+    }
+}
+
 /// Prints a finding's headline, and below it the name, the number of runs and the saved file.
 fn print_one(found: &Found, finding: &Finding) {
     let headline = format!("{:>7}  {}", finding.trend.to_string(), finding.headline);

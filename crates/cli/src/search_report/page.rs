@@ -147,6 +147,8 @@ fn mutation_score(mutants: &[Mutant], total: usize) -> String {
 fn css_class(cell: &Cell) -> &'static str {
     match cell.effect {
         Effect::Unaffected => "unaffected",
+        Effect::Unchecked => "unchecked",
+        Effect::FailsRequests => "fails_requests",
         Effect::Recovers => "recovers",
         Effect::Restarts => "restarts",
         Effect::NeverRecovers => "never_recovers",

@@ -64,7 +64,7 @@ fn painted(text: &str, effect: Effect) -> String {
     let style = match effect {
         Effect::NeverRecovers => Style::new().red().bold(),
         Effect::Restarts => Style::new().yellow(),
-        Effect::Recovers => Style::new(),
+        Effect::Recovers | Effect::FailsRequests => Style::new(),
         _ => Style::new().dim(),
     };
     style.apply_to(text).to_string()
@@ -112,17 +112,20 @@ fn list(table: &Table, width: usize) -> Vec<String> {
 /// Describes each service that a row's fault affects, the worst first, and counts those without a verdict.
 fn affected_services(table: &Table, row: &Row) -> Vec<String> {
     let mut parts = Vec::new();
-    for effect in [Effect::NeverRecovers, Effect::Restarts, Effect::Recovers] {
+    for effect in [Effect::NeverRecovers, Effect::Restarts, Effect::Recovers, Effect::FailsRequests] {
         for (service, cell) in table.services.iter().zip(&row.cells) {
             if cell.effect == effect {
                 parts.push(painted(&format!("{service} {cell}"), effect));
             }
         }
     }
-    let unknown = row.cells.iter().filter(|cell| cell.effect == Effect::Unknown).count();
-    if unknown > 0 {
-        parts.push(output::quiet(&format!("{unknown} not judged")));
-    } else if parts.is_empty() {
+    for (effect, words) in [(Effect::Unchecked, "not checked"), (Effect::Unknown, "not judged")] {
+        let count = row.cells.iter().filter(|cell| cell.effect == effect).count();
+        if count > 0 {
+            parts.push(output::quiet(&format!("{count} {words}")));
+        }
+    }
+    if parts.is_empty() {
         parts.push(output::quiet("all unaffected"));
     }
     parts

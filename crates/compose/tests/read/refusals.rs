@@ -130,7 +130,7 @@ fn sizes_beyond_the_limits() {
     assert_refused("x-loop: &a [*a]", 4, "contains it");
     assert_refused(&format!("x-deep: {}{}", "[".repeat(99), "]".repeat(99)), 4, "64 deep");
     assert_refused(&format!("user: {}{}", "${NO-".repeat(99), "}".repeat(99)), 4, "32 deep");
-    assert_refused("scale: 256\n  b: {image: i}", 5, "256 hosts");
+    assert_refused("scale: 200\n  b: {image: i}", 5, "200 services");
     assert!(load(&"#\n".repeat(1 << 20)).unwrap_err().what.contains("larger than 1 MiB"));
 }
 

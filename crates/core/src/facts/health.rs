@@ -1,4 +1,4 @@
-//! How a service fares, as its host tells the director, and the requests that freeze it and ask it to recover.
+//! How a service fares, as its host tells the director, and the requests that stand for its faults or ask it to recover.
 
 use std::fmt;
 use std::time::Duration;
@@ -9,7 +9,13 @@ pub const HEALTH: &str = "health";
 /// The same for the team's tests that a host runs.
 pub const TESTS: &str = "tests";
 
-/// The value of such a note.
+/// The name of the note that ends the first attempt of an HTTP request. Its value is 1 if that has failed.
+pub const REQUEST: &str = "request";
+
+/// The name of the note that says what keeps the services from working, such as a stale address.
+pub const DIAGNOSIS: &str = "diagnosis";
+
+/// The value of a note about health.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Health {
@@ -36,6 +42,11 @@ impl Health {
 pub const FREEZE: &str = "freeze all processes";
 /// See [`FREEZE`].
 pub const THAW: &str = "thaw all processes";
+
+/// The request that stands for [`Fault::ResetConnections`](crate::plan::Fault::ResetConnections).
+pub const RESET_CONNECTIONS: &str = "reset all connections";
+/// The same for [`Fault::ForgetConnections`](crate::plan::Fault::ForgetConnections).
+pub const FORGET_CONNECTIONS: &str = "forget all connections";
 
 /// The request which tells the hosts that no fault follows. Each then says whether it is
 /// [recovering](crate::trace::RECOVERING).

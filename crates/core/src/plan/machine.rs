@@ -1,10 +1,13 @@
 //! How a simulated machine starts and goes down, and what that leaves of its files.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Fault, FinalReads, Plan, Timed};
+use super::{Conditions, Fault, FinalReads, Plan, Timed};
+use crate::behaviour::Behaviour;
+use crate::time::nanos;
 
 /// How long a server may take to exit after `SIGTERM`, before it is killed. `docker stop` waits as long.
 pub const STOP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -12,6 +15,16 @@ pub const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The version of today's rules for hosts. A plan without [`Fault::HostFormat`] has version 1, that of release 0.1.3,
 /// if it names a model of the file system. Otherwise it has version 0.
 pub const HOST_FORMAT: u32 = 3;
+
+/// The most hosts of `servers(..)`, and so the most services and replicas of a Compose file.
+pub const HOSTS_MAX: usize = 200;
+
+/// How far a host's wall clock can go back before the run's start: 50 years, so that it stays after 1970.
+pub const CLOCK_SETBACK_MAX: Duration = Duration::from_hours(50 * 365 * 24);
+
+/// The parameter of a run that spares the files of the host with this number in all power cuts. Such a run shows
+/// whether a failure needs their loss.
+pub const INTACT_FILES: &str = "intact files";
 
 /// Whether a power cut can lose what hosts have written, without a sync, while they first started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -111,6 +124,15 @@ pub struct Situation {
     /// That of the last [`Fault::Retime`].
     #[serde(skip)]
     pub timing: super::Timing,
+    /// The nanoseconds by which its wall clock is behind [`Context::now`](crate::Context), which cannot be negative.
+    #[serde(skip)]
+    pub clock_setback: u64,
+    /// At a restart: whether it has been [recreated](Fault::Recreate) an odd number of times.
+    #[serde(skip)]
+    pub has_moved: bool,
+    /// Whether the run has had a fault, or has faults throughout, such as a lossy network.
+    #[serde(skip)]
+    pub is_disturbed: bool,
 }
 
 impl Situation {
@@ -118,6 +140,18 @@ impl Situation {
     #[must_use]
     pub fn of_today(model: FileSystemModel) -> Self {
         Self { file_system: Some(model), host_format: HOST_FORMAT, ..Self::default() }
+    }
+}
+
+impl Fault {
+    /// Returns the fault as it takes effect at this time. Only a host's clock can go back before the run's start.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn as_applied(&self, time: u64, situation: &Situation) -> Cow<'_, Self> {
+        let Self::Clock { peers, offset_ns, drift_ppm } = self else { return Cow::Borrowed(self) };
+        let before_start = if situation.has(Behaviour::ClocksBeforeStart) { nanos(CLOCK_SETBACK_MAX) } else { 0 };
+        let least = 0_i64.saturating_sub_unsigned(time.saturating_add(before_start));
+        Cow::Owned(Self::Clock { peers: peers.clone(), offset_ns: least.max(*offset_ns), drift_ppm: *drift_ppm })
     }
 }
 
@@ -185,6 +219,7 @@ impl Plan {
             host_format: self.host_format(),
             shared_start: self.shared_start(seed),
             has_durable_start,
+            is_disturbed: self.churn.is_some() || self.network.conditions != Conditions::default(),
             ..Situation::default()
         }
     }
@@ -198,7 +233,7 @@ impl Plan {
             let block = seed / (SharedStart::IN_TURN * u64::from(seeds));
             let streak = (1..=SharedStart::STREAK_MAX).rfind(|streak| seeds.is_multiple_of(*streak)).unwrap_or(1);
             let seed = block * SharedStart::IN_TURN + seed / u64::from(streak) % SharedStart::IN_TURN;
-            Some(SharedStart { seed, until: crate::time::nanos(until) })
+            Some(SharedStart { seed, until: nanos(until) })
         })
     }
 

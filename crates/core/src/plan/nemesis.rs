@@ -72,15 +72,24 @@ pub enum FaultKind {
     Sigkill,
     /// Like `Crash`, with only [graceful stops](super::Fault::Shutdown).
     Shutdown,
+    /// The connections of a host are [reset](super::Fault::ResetConnections).
+    Reset,
+    /// The connections of a host are [forgotten](super::Fault::ForgetConnections).
+    Forget,
+    /// A host is [recreated](super::Fault::Recreate).
+    Recreate,
 }
 
 impl FaultKind {
-    /// All kinds but the [parts](FaultKind::PARTS_OF_CRASH) of `Crash`.
+    /// All kinds but the [parts](FaultKind::PARTS_OF_CRASH) of `Crash` and [those of servers](FaultKind::OF_SERVERS).
     pub const ALL: [Self; 8] =
         [Self::Crash, Self::Partition, Self::Pause, Self::Loss, Self::Delay, Self::Duplicate, Self::Clock, Self::Kill];
 
     /// The kinds that each select one of the three ways to go down.
     pub const PARTS_OF_CRASH: [Self; 3] = [Self::PowerCut, Self::Sigkill, Self::Shutdown];
+
+    /// The kinds that only servers can have. No nemesis has them by default.
+    pub const OF_SERVERS: [Self; 3] = [Self::Reset, Self::Forget, Self::Recreate];
 
     /// Returns the name that experiments use.
     #[must_use]
@@ -97,6 +106,9 @@ impl FaultKind {
             Self::PowerCut => "power_cut",
             Self::Sigkill => "sigkill",
             Self::Shutdown => "shutdown",
+            Self::Reset => "reset",
+            Self::Forget => "forget",
+            Self::Recreate => "recreate",
         }
     }
 }

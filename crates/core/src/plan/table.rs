@@ -14,7 +14,7 @@ pub struct TableFault {
 }
 
 /// What the fault of a table's row does to a service.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TableFaultKind {
     /// The row has no fault.
     #[default]
@@ -35,10 +35,18 @@ pub enum TableFaultKind {
     Slow,
     /// It starts after the others.
     LateStart,
+    /// Its connections are reset.
+    Reset,
+    /// The network forgets its connections.
+    Forget,
+    /// It stops, and starts again at another address.
+    Recreate,
+    /// Its wall clock goes back.
+    Rewind,
 }
 
 impl TableFault {
-    /// Describes a fault in the words that `compose.star` reads. A late start, like no fault, ignores `length`.
+    /// Describes a fault in the words that `compose.star` reads. A fault that does not last ignores `length`.
     #[must_use]
     pub fn new(round: Round, kind: TableFaultKind, services: &[&str], length: &str) -> Self {
         let names = services.join(" and ");
@@ -52,6 +60,10 @@ impl TableFault {
             TableFaultKind::CutOff => format!("cut off {names} for {length}"),
             TableFaultKind::Slow => format!("slow {names} for {length}"),
             TableFaultKind::LateStart => format!("start {names} late"),
+            TableFaultKind::Reset => format!("reset {names}"),
+            TableFaultKind::Forget => format!("forget {names}"),
+            TableFaultKind::Recreate => format!("recreate {names}"),
+            TableFaultKind::Rewind => format!("rewind {names} for {length}"),
         };
         Self { round, kind, services: services.iter().map(ToString::to_string).collect(), text }
     }

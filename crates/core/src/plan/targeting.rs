@@ -110,6 +110,9 @@ macro_rules! selections {
                 | Self::Restart { peers, .. }
                 | Self::Kill { peers }
                 | Self::Shutdown { peers }
+                | Self::ResetConnections { peers }
+                | Self::ForgetConnections { peers }
+                | Self::Recreate { peers }
                 | Self::Disk { peers, .. }
                 | Self::Pause { peers }
                 | Self::Resume { peers }

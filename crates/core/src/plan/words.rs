@@ -121,6 +121,9 @@ impl Fault {
             Self::SharedStart { .. } => "shared_start",
             Self::AwaitReady { .. } => "await_ready",
             Self::SetCommand { .. } => "set_command",
+            Self::ResetConnections { .. } => "reset_connections",
+            Self::ForgetConnections { .. } => "forget_connections",
+            Self::Recreate { .. } => "recreate",
             Self::Strike { strike: super::Strike::Slow(_), .. } => "slow_thread",
             Self::Strike { strike, .. } => strike.name(),
         }
@@ -222,6 +225,9 @@ impl fmt::Display for Fault {
             Self::EventLimit { events } => write!(f, "the run may have {events} events"),
             Self::SharedStart { until, seeds } => write!(f, "{seeds} seeds share the start, until {}", span(*until)),
             Self::AwaitReady { .. } => f.write_str("the plan waits until the hosts are ready"),
+            Self::ResetConnections { peers } => write!(f, "the connections of {peers} are reset"),
+            Self::ForgetConnections { peers } => write!(f, "the network forgets the connections of {peers}"),
+            Self::Recreate { peers } => peers.write_sentence(f, ["are", "is"], " recreated"),
             Self::Strike { peers, site, strike } => write!(f, "at {peers}, {strike} {site}"),
             Self::SetCommand { peers, command } => write!(f, "the command of {peers} is now {}", command.join(" ")),
         }

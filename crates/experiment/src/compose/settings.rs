@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json};
 use crate::{Experiment, Parameter, Problem, did_you_mean, units};
 
 /// The arguments of `http_client(..)`.
-const REQUESTS: [&str; 6] = ["create", "list", "fetch", "login", "headers", "retry"];
+const REQUESTS: [&str; 7] = ["create", "list", "fetch", "login", "headers", "retry", "allow_errors"];
 
 /// The arguments of `servers(..)` that a file can set.
 const ARGUMENTS: [&str; 4] = ["timeout", "setup_complete", "skip_assertions", "must_reach"];
@@ -70,7 +70,7 @@ impl<'a> Settings<'a> {
 
     /// Moves an error of that call to the first key that it mentions.
     pub(super) fn at_request(&self, problem: Problem) -> Problem {
-        let mut words = problem.message.split(|next: char| !next.is_alphabetic());
+        let mut words = problem.message.split(|next: char| !next.is_alphabetic() && next != '_');
         let mentioned = words.find_map(|word| self.requests.iter().find(|setting| setting.name == word));
         match mentioned.or(self.requests.first()) {
             Some(setting) => at(setting, problem),
@@ -109,7 +109,9 @@ fn unknown(name: &str, plain: &Experiment) -> Problem {
     known.extend(plain.parameters.iter().map(|parameter| parameter.name.as_str()));
     known.sort_unstable();
     let advice = match did_you_mean(name, known.iter().copied()) {
-        _ if ["role_check", "may_die"].contains(&name) => "put it under the x-rumormill of a service".into(),
+        _ if ["role_check", "may_die", "keeps_address"].contains(&name) => {
+            "put it under the x-rumormill of a service".into()
+        }
         Some(meant) => format!("did you mean {meant}?"),
         None => format!("available: {}", known.join(", ")),
     };

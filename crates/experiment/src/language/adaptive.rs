@@ -159,7 +159,7 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] requests: Option<UnpackListOrTuple<String>>,
     ) -> anyhow::Result<Data> {
         let kind = |name: &String| {
-            let all = || FaultKind::ALL.into_iter().chain(FaultKind::PARTS_OF_CRASH);
+            let all = || FaultKind::ALL.into_iter().chain(FaultKind::PARTS_OF_CRASH).chain(FaultKind::OF_SERVERS);
             let known = all().map(FaultKind::name).collect::<Vec<_>>().join(", ");
             let found = all().find(|kind| kind.name() == name);
             found.ok_or_else(|| anyhow::anyhow!("unknown nemesis kind \"{name}\"; choose one of: {known}"))

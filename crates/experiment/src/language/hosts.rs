@@ -92,6 +92,21 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         fault(Fault::SetCommand { peers: read::peers(peers)?, command: words(command)? })
     }
 
+    /// Resets the connections of hosts.
+    fn reset_connections<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
+        fault(Fault::ResetConnections { peers: read::peers(peers)? })
+    }
+
+    /// Makes the network forget the connections of hosts.
+    fn forget_connections<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
+        fault(Fault::ForgetConnections { peers: read::peers(peers)? })
+    }
+
+    /// Stops hosts, and starts them again. A service gets another address.
+    fn recreate<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
+        fault(Fault::Recreate { peers: read::peers(peers)? })
+    }
+
     /// Strikes once, when one of the hosts next comes to a site.
     fn strike<'v>(
         peers: Value<'v>,

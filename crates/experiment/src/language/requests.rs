@@ -24,6 +24,7 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] login: Option<Value<'v>>,
         #[starlark(require = named)] headers: Option<Value<'v>>,
         #[starlark(require = named)] retry: Option<Value<'v>>,
+        #[starlark(require = named)] allow_errors: Option<Value<'v>>,
         heap: Heap<'v>,
     ) -> anyhow::Result<Value<'v>> {
         let mut settings = Map::new();
@@ -36,8 +37,11 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         if let Some(headers) = headers {
             settings.insert("headers".into(), header_texts(&headers.to_json_value()?).context(HEADERS)?);
         }
-        if let Some(retry) = retry {
-            settings.insert("retry".into(), retry.unpack_bool().context("retry must be true or false")?.into());
+        for (name, value) in [("retry", retry), ("allow_errors", allow_errors)] {
+            if let Some(value) = value {
+                let flag = value.unpack_bool().context(format!("{name} must be true or false"))?;
+                settings.insert(name.into(), flag.into());
+            }
         }
         check_placeholders(&settings)?;
         Ok(heap.alloc(json!({ "name": "http-client", "client": true, "requests": settings })))

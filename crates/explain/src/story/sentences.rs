@@ -61,7 +61,9 @@ impl Story<'_> {
 
     /// Describes a fault. If it hits a single peer, that peer becomes the subject.
     fn sentence_of_fault(&self, step: &Step, fault: &Fault) -> Sentence {
-        let text = self.run.facts.names.in_fault(&fault.describe(self.explainer.settings.peers));
+        let settings = &self.explainer.settings;
+        let applied = fault.as_applied(step.time, &settings.plan.situation(settings.seed));
+        let text = self.run.facts.names.in_fault(&applied.describe(settings.peers));
         let hit = fault.peers().first().map(|peers| self.explainer.resolve(peers)).unwrap_or_default();
         let [peer] = hit[..] else { return Sentence { peer: 0, text } };
 
@@ -71,7 +73,9 @@ impl Story<'_> {
 
         let is_power_cut = matches!(fault, Fault::Crash { .. })
             && (self.explainer.has_machines() || self.loses_file_change(peer, step.time));
-        let text = if is_power_cut {
+        let text = if is_power_cut && (self.explainer.subject.traits_of)(peer).keeps_files {
+            "is killed".into()
+        } else if is_power_cut {
             "loses power".into()
         } else if fault.waits_for_a_visit() {
             format!("gets a fault: {}", wording::with_relative_paths(rest))

@@ -15,7 +15,7 @@ impl FileSystem {
             self.copy_up(node);
         }
         let text = self.announce(fact);
-        self.record(Event::Change(change, text.clone(), self.now), &text);
+        self.record(Event::Change(change, text.clone(), self.now.cast_unsigned()), &text);
     }
 
     /// Keeps a change for the site that follows its system call, and returns its description in the journal.
@@ -36,7 +36,7 @@ impl FileSystem {
         let node = self.home_of(entry.0).last_node + 1;
         let text = self.announce(FileChange::Create { path: self.describe(&entry) });
         let change = Change::Entries { node, is_directory: inode.is_directory(), removed: None, added: Some(entry) };
-        let naming = Event::Change(change, text.clone(), self.now);
+        let naming = Event::Change(change, text.clone(), self.now.cast_unsigned());
         self.record(Event::Create(node, inode.into(), Some(naming.into())), &text);
         node
     }

@@ -49,7 +49,7 @@ impl Record {
 /// Journals hold the index of a variant, so new ones go at the end.
 #[derive(Serialize, Deserialize)]
 pub(super) enum Event {
-    /// A change, with its description and its time.
+    /// A change, with its description and the bits of its time, which can precede the run's start.
     Change(Change, String, u64),
     /// An `fsync` of one node, or of all.
     Sync(Option<Node>),
@@ -234,7 +234,7 @@ impl FileSystem {
 
     pub(super) fn apply(&mut self, event: Event) -> Vec<String> {
         match event {
-            Event::Change(change, text, time) => self.apply_change(change, text, time),
+            Event::Change(change, text, time) => self.apply_change(change, text, time.cast_signed()),
             Event::Sync(None) => self.disk.sync_node(None, 0, &self.current),
             Event::Sync(Some(node)) => return self.apply(Event::OvertakenSync(node, 0)),
             Event::OvertakenSync(node, newer) => {
@@ -288,7 +288,7 @@ impl FileSystem {
         }
     }
 
-    fn apply_change(&mut self, change: Change, text: String, time: u64) {
+    fn apply_change(&mut self, change: Change, text: String, time: i64) {
         // A journal of release 0.1.2 creates a node by naming it.
         if let Change::Entries { node, is_directory, .. } = change
             && self.current.get(node).is_none()

@@ -63,8 +63,8 @@ pub trait Guest {
         None
     }
 
-    /// Whether the name server must deny that it knows the host with this number.
-    fn is_absent(&mut self, _host: u32) -> bool {
+    /// Tells the name server what it must know of another host.
+    fn answer(&mut self, _query: crate::net::HostQuery) -> bool {
         false
     }
 }

@@ -87,7 +87,7 @@ impl TestHost {
     }
 
     fn advance_to(&mut self, time: u64) {
-        self.kernel.set_clocks(Clocks { monotonic: time, realtime: time });
+        self.kernel.set_clocks(Clocks::at(time));
         self.kernel.run(&mut self.script, Input::Time).unwrap();
     }
 }

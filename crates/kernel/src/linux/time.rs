@@ -43,7 +43,7 @@ impl Kernel {
 
     pub(super) fn read_clock(&self, clock: Clock) -> u64 {
         match clock {
-            Clock::Realtime => EPOCH + self.clocks.realtime,
+            Clock::Realtime => EPOCH.saturating_add_signed(self.clocks.realtime),
             Clock::Monotonic => UPTIME + self.clocks.monotonic,
             Clock::Process(pid) => self.processes.get(&pid).map_or(0, |process| process.cpu_time),
             Clock::Thread(tid) => self.threads.get(&tid).map_or(0, |thread| thread.cpu_time),
@@ -53,7 +53,7 @@ impl Kernel {
     /// Moves the clocks ahead of the simulator's.
     pub(super) fn spend(&mut self, time: u64) {
         self.clocks.monotonic += time;
-        self.clocks.realtime += time;
+        self.clocks.realtime += time.cast_signed();
         self.files.now = self.clocks.realtime;
         self.files.date = self.clocks.monotonic;
     }

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use super::packet::{Body, Flag, Marks, Packet, Segment};
+use super::packet::{Addressing, Body, Flag, Marks, Packet, Segment};
 use super::tcp::{Connection, State};
 use super::{Datagram, Kind, Network, Owner, Socket, SocketId, Tuning, Wake};
 
@@ -35,12 +35,21 @@ impl Network {
 
     /// Handles a packet from another host.
     pub fn receive(&mut self, host: u32, packet: Packet) {
-        let from = SocketAddr::new(self.addresses.of(host, packet.is_v6), packet.source_port);
-        let to = SocketAddr::new(self.addresses.of(self.host, packet.is_v6), packet.destination_port);
+        let is_from_spare = packet.flags().contains(Addressing::FROM_SPARE);
+        let is_to_spare = packet.is_to_spare().unwrap_or(self.addresses.has_moved());
+        let from = SocketAddr::new(self.addresses.either(host, packet.is_v6(), is_from_spare), packet.source_port);
+        let to =
+            SocketAddr::new(self.addresses.either(self.host, packet.is_v6(), is_to_spare), packet.destination_port);
         if self.is_shared() && self.is_own(from.ip()) {
             let (from, to) = self.local_ends(&packet);
             self.looped.push_back((from, to, packet.body));
             self.deliver_looped(None);
+        } else if !self.is_own(to.ip()) {
+            self.reject_at_former_address(from, to, &packet.body);
+        } else if let Some(reset) = self.reset_if_forgotten(&packet.body) {
+            if !matches!(packet.body, Body::Segment(Segment { flag: Flag::Reset, .. })) {
+                self.emit(to, from, reset);
+            }
         } else if !self.is_offline {
             self.deliver(from, to, packet.body);
         }
@@ -80,7 +89,12 @@ impl Network {
         };
         let (from, to, mut segments) = (*from, *to, Vec::new());
         connection.transmit(self.now, tuning, splits, &mut |segment| segments.push(segment));
-        segments.into_iter().for_each(|segment| self.emit(from, to, Body::Segment(segment)));
+        for body in segments.into_iter().map(Body::Segment) {
+            match self.reset_if_forgotten(&body) {
+                Some(reset) => _ = self.deliver(to, from, reset),
+                None => self.emit(from, to, body),
+            }
+        }
     }
 
     pub(super) fn emit(&mut self, from: SocketAddr, to: SocketAddr, body: Body) {
@@ -92,8 +106,17 @@ impl Network {
     }
 
     pub(super) fn emit_to(&mut self, host: u32, from: SocketAddr, to: SocketAddr, body: Body) {
-        let packet =
-            Packet { is_v6: to.is_ipv6(), source_port: from.port(), destination_port: to.port(), body, masks: None };
+        let mut flags = Addressing::empty();
+        flags.set(Addressing::V6, to.is_ipv6());
+        flags.set(Addressing::FROM_SPARE, self.addresses.is_spare(from.ip()));
+        flags.set(Addressing::TO_SPARE, self.addresses.is_spare(to.ip()));
+        let packet = Packet {
+            addressing: flags.bits(),
+            source_port: from.port(),
+            destination_port: to.port(),
+            body,
+            masks: None,
+        };
         self.outbox.push((host, packet));
     }
 
@@ -152,7 +175,7 @@ impl Network {
     fn open(&mut self, from: SocketAddr, to: SocketAddr, segment: &Segment) -> Option<SocketId> {
         let listens = |socket: &Socket| matches!(socket.kind, Kind::Listener { .. }) && socket.listens_at(to);
         let Some(listener) = self.choose_receiver(from, listens).filter(|_| segment.flag == Flag::Syn) else {
-            if segment.flag != Flag::Reset {
+            if !matches!(segment.flag, Flag::Reset | Flag::Unreachable) {
                 // A stray acknowledgement would find a connection in TIME-WAIT, so its reset is kept out of sight.
                 let is_retransmission = segment.data.is_empty() && segment.flag == Flag::Ack;
                 let reset = Segment { is_retransmission, ..Segment::bare(segment.connection, Flag::Reset) };
@@ -168,13 +191,14 @@ impl Network {
         // An accepted socket inherits the listener's options, but not its multicast groups.
         let mut tuning = Tuning { groups: Default::default(), ..socket.tuning.clone() };
         tuning.adapt_to_route(self.is_own(from.ip()));
+        let connection = Connection::new(id, State::SynReceived, self.now, &tuning);
         Some(self.add(Socket {
             local: Some(to),
             remote: Some(from),
             tuning,
             owner: Owner::Opening(listener),
             changes: 0,
-            kind: Kind::Stream(Connection::new(id, State::SynReceived, self.now, &socket.tuning).into()),
+            kind: Kind::Stream(connection.into()),
             ..*socket
         }))
     }

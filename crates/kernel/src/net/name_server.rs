@@ -17,6 +17,15 @@ const TIME_TO_LIVE: u32 = 600;
 /// The most queries that wait for their answers. Further ones are dropped.
 const QUERIES_MAX: usize = 1024;
 
+/// What a name server must learn of the host with some number, before it gives that host's address.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum HostQuery {
+    /// Whether it has no names for now.
+    IsAbsent(u32),
+    /// Whether it is at its spare address.
+    HasMoved(u32),
+}
+
 /// Returns the address that a name such as `1.0.0.10.in-addr.arpa` stands for (RFC 1035, section 3.5).
 fn reversed_address(name: &str) -> Option<IpAddr> {
     let reversed: Ipv4Addr = name.strip_suffix(".in-addr.arpa")?.parse().ok()?;
@@ -30,27 +39,53 @@ impl Network {
         }
     }
 
-    /// Answers the queries so far. `is_absent` says whether a host has no names for now.
-    pub(crate) fn answer_queries(&mut self, is_absent: &mut dyn FnMut(u32) -> bool) {
+    /// Answers the queries so far.
+    pub(crate) fn answer_queries(&mut self, ask: &mut dyn FnMut(HostQuery) -> bool) {
         for Datagram { data, from, to, .. } in std::mem::take(&mut self.queries) {
-            if let Some(reply) = self.answer_query(&data, is_absent) {
+            if let Some(reply) = self.answer_query(&data, ask) {
                 self.emit(to, from, Body::Datagram { data: reply.into(), is_connected: false });
                 self.deliver_looped(None);
             }
         }
     }
 
+    /// Returns the current addresses with their names, for a name or for an address.
+    fn look_up(
+        &self,
+        asked: &str,
+        address: Option<IpAddr>,
+        ask: &mut dyn FnMut(HostQuery) -> bool,
+    ) -> Vec<(IpAddr, String)> {
+        let host_of = |address| self.addresses.host_of(address).filter(|host| (1..=self.hosts).contains(host));
+        let asked_host = address.and_then(host_of);
+        let mut found = Vec::new();
+        for (usual, name) in self.names.iter() {
+            let is_named = name.eq_ignore_ascii_case(asked);
+            if !is_named && address != Some(*usual) && (asked_host.is_none() || asked_host != host_of(*usual)) {
+                continue;
+            }
+            let current = match host_of(*usual) {
+                Some(host) if ask(HostQuery::IsAbsent(host)) => continue,
+                Some(host) if self.addresses.has_spares() && ask(HostQuery::HasMoved(host)) => {
+                    self.addresses.either(host, usual.is_ipv6(), true)
+                }
+                _ => *usual,
+            };
+            if is_named || address == Some(current) {
+                found.push((current, name.clone()));
+            }
+        }
+        found
+    }
+
     /// Returns the reply to a query, unless that is unreadable. Like Docker's, it has addresses in a random order.
-    fn answer_query(&mut self, query: &[u8], is_absent: &mut dyn FnMut(u32) -> bool) -> Option<Vec<u8>> {
+    fn answer_query(&mut self, query: &[u8], ask: &mut dyn FnMut(HostQuery) -> bool) -> Option<Vec<u8>> {
         let mut reply = Packet::parse(query).ok()?.into_reply();
         let question = reply.questions.first()?.clone();
         let asked = question.qname.to_string().to_ascii_lowercase();
         let address = reversed_address(&asked);
-        let is_meant = |(known, name): &&(IpAddr, String)| name.eq_ignore_ascii_case(&asked) || address == Some(*known);
-        let mut known = Vec::from_iter(self.names.iter().filter(is_meant));
-        let host_of = |address| self.addresses.host_of(address).filter(|host| (1..=self.hosts).contains(host));
-        known.retain(|(address, _)| !host_of(*address).is_some_and(&mut *is_absent));
-        let record = |(known, name): &&(IpAddr, String)| match (question.qtype, known, address) {
+        let known = self.look_up(&asked, address, ask);
+        let record = |(known, name): &(IpAddr, String)| match (question.qtype, known, address) {
             (QTYPE::TYPE(TYPE::PTR), _, Some(_)) => Some(RData::PTR(PTR(Name::new_unchecked(name).into_owned()))),
             (QTYPE::TYPE(TYPE::A) | QTYPE::ANY, IpAddr::V4(known), None) => Some(RData::A((*known).into())),
             (QTYPE::TYPE(TYPE::AAAA) | QTYPE::ANY, IpAddr::V6(known), None) => Some(RData::AAAA((*known).into())),

@@ -63,6 +63,8 @@ pub(crate) struct Tuning {
     pub delays_small_segments: bool,
     /// Whether acknowledgements are delayed only in an exchange of requests and replies, as by Linux.
     pub has_quick_acks: bool,
+    /// Whether a connection has [congestion control](super::congestion). One within a host needs none.
+    pub controls_congestion: bool,
     pub is_corked: bool,
     /// Whether the last send had `MSG_MORE`.
     pub expects_more: bool,
@@ -85,6 +87,7 @@ impl Tuning {
     }
 
     pub(super) fn adapt_to_route(&mut self, is_local: bool) {
+        self.controls_congestion &= !is_local;
         if is_local && self.grows_send_buffer {
             self.send_buffer = LOOPBACK_SEND_BUFFER;
         }

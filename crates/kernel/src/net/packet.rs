@@ -28,7 +28,8 @@ const RESPONSE: &str = "HTTP response";
 /// An IP packet from one host to another.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Packet {
-    pub(super) is_v6: bool,
+    /// The bits of [`Addressing`].
+    pub(super) addressing: u8,
     pub(super) source_port: u16,
     pub(super) destination_port: u16,
     pub(super) body: Body,
@@ -38,7 +39,55 @@ pub struct Packet {
     pub(super) masks: Option<Masks>,
 }
 
+bitflags::bitflags! {
+    /// Which addresses of its two hosts a packet has.
+    #[derive(Clone, Copy, Default)]
+    pub(super) struct Addressing: u8 {
+        const V6 = 1;
+        const FROM_SPARE = 2;
+        const TO_SPARE = 4;
+    }
+}
+
 impl Packet {
+    pub(super) fn is_v6(&self) -> bool {
+        self.flags().contains(Addressing::V6)
+    }
+
+    pub(super) fn flags(&self) -> Addressing {
+        Addressing::from_bits_retain(self.addressing)
+    }
+
+    /// Whether it goes to the spare address of its host. Returns `None` if it goes to a group.
+    #[must_use]
+    pub fn is_to_spare(&self) -> Option<bool> {
+        let is_to_group = matches!(self.body, Body::MarkedDatagram { group: Some(_), .. });
+        if is_to_group { None } else { Some(self.flags().contains(Addressing::TO_SPARE)) }
+    }
+
+    /// Translates its addresses like a NAT, for a host that knows only the usual ones.
+    pub fn translate(&mut self, is_from_spare: bool, is_to_spare: bool) {
+        let mut flags = self.flags();
+        flags.set(Addressing::FROM_SPARE, is_from_spare);
+        flags.set(Addressing::TO_SPARE, is_to_spare);
+        self.addressing = flags.bits();
+    }
+
+    /// Whether it opens a TCP connection.
+    #[must_use]
+    pub fn is_connect(&self) -> bool {
+        matches!(self.body, Body::Segment(Segment { flag: Flag::Syn, .. }))
+    }
+
+    /// Returns its data of a TCP connection, if it has some that is sent for the first time.
+    #[must_use]
+    pub fn new_data(&self) -> Option<&[u8]> {
+        match &self.body {
+            Body::Segment(segment) if !segment.data.is_empty() && !segment.is_retransmission => Some(&segment.data),
+            _ => None,
+        }
+    }
+
     /// Lets the packet show its data, with these masks.
     #[must_use]
     pub fn with_masks(self, masks: &Masks) -> Self {
@@ -104,6 +153,8 @@ pub(super) enum Flag {
     /// A keepalive or zero-window probe, which asks for an acknowledgement.
     Probe,
     Reset,
+    /// The answer to a SYN for an address that its host has left. It stands for ICMP's "host unreachable".
+    Unreachable,
 }
 
 impl Segment {
@@ -128,7 +179,7 @@ impl Wire for Packet {
             _ if !segment.data.is_empty() => http_kind(&segment.data).unwrap_or("TCP data"),
             Flag::Syn => "TCP connect",
             Flag::SynAck => "TCP accept",
-            Flag::Fin | Flag::Reset => "TCP close",
+            Flag::Fin | Flag::Reset | Flag::Unreachable => "TCP close",
             Flag::Ack | Flag::Probe => TCP_CONTROL,
         }
     }
@@ -165,7 +216,7 @@ impl Debug for Packet {
                 write!(f, "{} (UDP {from}→{to})", payload(data, masks))
             }
             Body::PortUnreachable => write!(f, "UDP port {from} is unreachable"),
-            Body::Icmp { data, .. } => match (data.first().copied().unwrap_or_default(), echo_types(self.is_v6)) {
+            Body::Icmp { data, .. } => match (data.first().copied().unwrap_or_default(), echo_types(self.is_v6())) {
                 (kind, [request, _]) if kind == request => f.write_str("echo request"),
                 (kind, [_, reply]) if kind == reply => f.write_str("echo reply"),
                 (kind, _) => write!(f, "ICMP of type {kind}"),
@@ -181,6 +232,7 @@ fn contents(Segment { flag, data, .. }: &Segment, masks: Option<&Masks>) -> impl
         Flag::SynAck => f.write_str("accept"),
         Flag::Probe => f.write_str("probe"),
         Flag::Reset => f.write_str("reset"),
+        Flag::Unreachable => f.write_str("no route to host"),
         Flag::Ack if data.is_empty() => f.write_str("acknowledgement"),
         Flag::Fin if data.is_empty() => f.write_str("close"),
         Flag::Ack => payload(data, masks).fmt(f),
@@ -244,7 +296,7 @@ mod tests {
             (b"\x00\xff", "TCP data", r#"b"\x00\xff""#),
         ] {
             let body = Body::Segment(Segment { data: data.into(), ..Segment::bare([0; 2], Flag::Ack) });
-            let packet = Packet { is_v6: false, source_port: 1, destination_port: 80, body, masks: Some(Masks::NONE) };
+            let packet = Packet { addressing: 0, source_port: 1, destination_port: 80, body, masks: Some(Masks::NONE) };
             assert_eq!((packet.kind(), format!("{packet:?}")), (kind, format!("{text} (TCP 1→80)")));
         }
     }
@@ -252,7 +304,7 @@ mod tests {
     #[test]
     fn data_is_shown_only_through_masks_which_are_not_encoded() {
         let body = Body::Datagram { data: b"AUTH hush-one"[..].into(), is_connected: false };
-        let bare = Packet { is_v6: false, source_port: 1, destination_port: 53, body, masks: None };
+        let bare = Packet { addressing: 0, source_port: 1, destination_port: 53, body, masks: None };
         let masks = Masks::new(vec![Masked { text: "hush-one".into(), scope: Scope::Anywhere }]);
         let masked = bare.clone().with_masks(&masks);
         assert_eq!(format!("{masked:?}"), "`AUTH ***` (UDP 1→53)");

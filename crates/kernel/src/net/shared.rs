@@ -62,12 +62,12 @@ impl Network {
     /// Returns the source and the destination of a sharer's packet. It has no addresses, so the sockets here decide.
     pub(super) fn local_ends(&self, packet: &Packet) -> (SocketAddr, SocketAddr) {
         let sockets = || self.sockets.values().filter(|socket| socket.port() == packet.port());
-        let is_local = |address: &SocketAddr| address.is_ipv6() == packet.is_v6 && self.is_own(address.ip());
+        let is_local = |address: &SocketAddr| address.is_ipv6() == packet.is_v6() && self.is_own(address.ip());
         let mut connections = sockets().filter_map(|socket| socket.remote.zip(socket.local));
         connections.find(|(remote, _)| is_local(remote) && remote.port() == packet.source_port).unwrap_or_else(|| {
             let bound =
                 sockets().filter(|socket| socket.remote.is_none()).filter_map(|socket| socket.local).find(is_local);
-            let address = bound.map_or(loopback(packet.is_v6), |local| local.ip());
+            let address = bound.map_or(loopback(packet.is_v6()), |local| local.ip());
             ((address, packet.source_port).into(), (address, packet.destination_port).into())
         })
     }

@@ -1,10 +1,11 @@
-//! One end of a TCP connection (RFC 9293), with the timeouts and error numbers of Linux and no congestion control.
+//! One end of a TCP connection (RFC 9293), with the timeouts and error numbers of Linux.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
-use libc::{EAGAIN, ECONNREFUSED, ECONNRESET, ENOTCONN, EPIPE, ETIMEDOUT};
+use libc::{EAGAIN, ECONNREFUSED, ECONNRESET, EHOSTUNREACH, ENOTCONN, EPIPE, ETIMEDOUT};
 
+use super::congestion::Congestion;
 use super::packet::{Flag, Segment};
 use super::{Options, Readiness, Tuning, Wake};
 use crate::{Errno, MILLISECOND, SECOND};
@@ -17,6 +18,8 @@ const SEGMENT_MAX: u64 = 16 << 10;
 const CORK_TIME: u64 = 200 * MILLISECOND;
 const DELAYED_ACK: u64 = 40 * MILLISECOND;
 const TIMEOUT_MAX: u64 = 120 * SECOND;
+/// The time before the first retransmission on a connection without congestion control.
+const FIXED_TIMEOUT: u64 = 300 * MILLISECOND;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum State {
@@ -42,7 +45,7 @@ pub(crate) enum Phase {
 
 #[derive(Clone)]
 pub(super) struct Connection {
-    id: [u32; 2],
+    pub id: [u32; 2],
     pub state: State,
     pub error: Option<Errno>,
     /// The stream from the position `acknowledged` on. Positions before `sent` are in flight.
@@ -79,6 +82,9 @@ pub(super) struct Connection {
     received_at: Option<u64>,
     is_interactive: bool,
     has_closed_first: bool,
+    congestion: Option<Congestion>,
+    /// The end of the first unacknowledged segment, if that is lost and must be sent again now.
+    lost_end: Option<u64>,
 }
 
 impl Connection {
@@ -110,6 +116,8 @@ impl Connection {
             received_at: None,
             is_interactive: false,
             has_closed_first: false,
+            congestion: if tuning.controls_congestion { Some(Congestion::new()) } else { None },
+            lost_end: None,
         }
     }
 
@@ -168,7 +176,8 @@ impl Connection {
         }
     }
 
-    fn abort(&mut self) {
+    /// Ends the connection with an error, and resets the other end.
+    pub fn abort(&mut self) {
         self.end(Some(ECONNRESET));
         self.control = Some(Flag::Reset);
     }
@@ -255,11 +264,13 @@ impl Connection {
         let unread = self.unread();
         match (self.state, segment.flag) {
             (State::SynSent, Flag::Reset) => self.end(Some(ECONNREFUSED)),
+            // Linux asks for the address by ARP for three seconds, by when it has repeated the SYN twice.
+            (State::SynSent, Flag::Unreachable) if self.retries >= 2 => self.end(Some(EHOSTUNREACH)),
             // After both FINs, a reset only says that the peer has forgotten the connection.
             (_, Flag::Reset) if self.has_peer_closed => self.end(self.fin.is_none().then_some(EPIPE)),
             (_, Flag::Reset) => self.end(Some(ECONNRESET)),
             (State::SynReceived, Flag::Syn) => self.control = Some(Flag::SynAck),
-            (_, Flag::Syn) => {}
+            (_, Flag::Syn | Flag::Unreachable) => {}
             _ => self.accept(segment, now, tuning),
         }
         let after = self.readiness(tuning);
@@ -273,6 +284,7 @@ impl Connection {
 
     fn accept(&mut self, segment: Segment, now: u64, tuning: &Tuning) {
         self.id = segment.connection;
+        self.control_congestion(&segment, now);
         let is_probing = self.sent == self.acknowledged;
         if self.state != State::Established || segment.acknowledged > self.acknowledged || is_probing {
             (self.state, self.retry_at, self.retries, self.heard_at) = (State::Established, None, 0, now);
@@ -288,7 +300,10 @@ impl Connection {
             if is_new && self.is_read_shut && self.fin.is_some() {
                 return self.abort();
             }
-            let is_routine = segment.sequence == self.expected && self.early.is_empty() && segment.flag == Flag::Ack;
+            // A packet with more data stands for several segments.
+            let is_single = self.congestion.is_none() || segment.data.len() as u64 <= SEGMENT_BYTES;
+            let is_in_order = segment.sequence == self.expected && self.early.is_empty();
+            let is_routine = is_single && is_in_order && segment.flag == Flag::Ack;
             self.reassemble(segment);
             self.received_at = Some(now);
             let may_delay = self.is_interactive || !tuning.has_quick_acks;
@@ -300,6 +315,27 @@ impl Connection {
         }
         if self.has_peer_closed && self.fin.is_some_and(|fin| self.acknowledged > fin) {
             self.end(None);
+        }
+    }
+
+    /// Tells congestion control what a segment acknowledges, before that takes effect here.
+    fn control_congestion(&mut self, segment: &Segment, now: u64) {
+        let Some(congestion) = &mut self.congestion else { return };
+        if self.state != State::Established && self.retries == 0 {
+            congestion.measure(now - self.heard_at);
+        }
+        let is_progress = segment.acknowledged > self.acknowledged;
+        if is_progress {
+            self.lost_end = None;
+            if congestion.on_progress(self.acknowledged, segment.acknowledged, self.sent, now) {
+                self.sent = self.highest;
+            }
+        }
+        let is_duplicate = segment.acknowledged == self.acknowledged && segment.data.is_empty();
+        let shows_gap = is_duplicate || is_progress && congestion.is_recovering(segment.acknowledged);
+        // After a timeout, everything is sent again anyway.
+        if shows_gap && self.sent == self.highest {
+            self.lost_end = congestion.take_loss(segment.acknowledged, self.highest, now).or(self.lost_end);
         }
     }
 
@@ -346,6 +382,11 @@ impl Connection {
             self.end(Some(ETIMEDOUT));
         } else {
             self.control = handshake(self.state).or((self.sent == self.acknowledged).then_some(Flag::Probe));
+            if let Some(congestion) = &mut self.congestion
+                && self.sent > self.acknowledged
+            {
+                congestion.on_timeout(self.acknowledged, self.highest);
+            }
             (self.sent, self.retries) = (self.acknowledged, self.retries + 1);
         }
         has_timed_out
@@ -378,8 +419,18 @@ impl Connection {
         emit: &mut dyn FnMut(Segment),
     ) {
         let end = self.sendable_end(now, tuning);
+        if let Some(lost_end) = self.lost_end.take()
+            && self.state == State::Established
+        {
+            let data_end = lost_end.min(self.acknowledged + self.outgoing.len() as u64);
+            emit(self.segment(self.acknowledged..data_end, false, now, tuning));
+        }
+        let limit = match &self.congestion {
+            Some(congestion) => self.limit.min(self.acknowledged + congestion.window()),
+            None => self.limit,
+        };
         while self.state == State::Established {
-            let (mut length, is_new) = (end.min(self.limit).saturating_sub(self.sent), self.sent >= self.highest);
+            let (mut length, is_new) = (end.min(limit).saturating_sub(self.sent), self.sent >= self.highest);
             length = length.min(if is_new { SEGMENT_MAX } else { SEGMENT_MAX.min(self.highest - self.sent) });
             if is_new && length > 1 && splits() {
                 length = 1 + rumormill_core::rng::mix(now ^ self.sent) % (length - 1);
@@ -388,13 +439,7 @@ impl Connection {
             if length == 0 && !has_fin {
                 break;
             }
-            let start = (self.sent - self.acknowledged) as usize;
-            let data = copy_of(&self.outgoing, start..start + length as usize).into();
-            emit(Segment {
-                data,
-                is_retransmission: !is_new,
-                ..self.header(if has_fin { Flag::Fin } else { Flag::Ack }, tuning)
-            });
+            emit(self.segment(self.sent..self.sent + length, is_new, now, tuning));
             self.sent += length + u64::from(has_fin);
             self.highest = self.highest.max(self.sent);
             self.is_interactive |= self.received_at.is_some_and(|time| now < time + DELAYED_ACK);
@@ -405,13 +450,27 @@ impl Connection {
         }
         let first_timeout = match self.state {
             State::SynSent | State::SynReceived => SECOND,
-            State::Established if self.sent > self.acknowledged || end > self.sent => 300 * MILLISECOND,
+            State::Established if self.sent > self.acknowledged || end > self.sent => {
+                self.congestion.as_ref().map_or(FIXED_TIMEOUT, Congestion::timeout)
+            }
             _ => return,
         };
         if self.retry_at.is_none() {
             self.retry_at = Some(now + (first_timeout << self.retries.min(16)).min(TIMEOUT_MAX));
             self.heard_at = if self.retries == 0 { now } else { self.heard_at };
         }
+    }
+
+    /// Returns the segment with the data at these positions, and with the FIN if that follows them.
+    fn segment(&mut self, positions: Range<u64>, is_new: bool, now: u64, tuning: &Tuning) -> Segment {
+        let has_fin = self.fin == Some(positions.end);
+        if let Some(congestion) = &mut self.congestion {
+            congestion.on_send(positions.end + u64::from(has_fin), is_new, now);
+        }
+        let offsets = (positions.start - self.acknowledged) as usize..(positions.end - self.acknowledged) as usize;
+        let header = self.header(if has_fin { Flag::Fin } else { Flag::Ack }, tuning);
+        let data = copy_of(&self.outgoing, offsets).into();
+        Segment { sequence: positions.start, data, is_retransmission: !is_new, ..header }
     }
 
     fn header(&mut self, flag: Flag, tuning: &Tuning) -> Segment {

@@ -143,8 +143,7 @@ impl<'a> Saver<'a> {
     /// When the counterexample only shows a mistake in the experiment.
     fn save_failure(&mut self, found: Counterexample) -> Result<Failure, Problem> {
         let prepared = self.prepared;
-        let cause = Cause::of(&found.report, found.settings.seed);
-        let unshrunk = prepared.take_unshrunk(&cause);
+        let unshrunk = prepared.take_unshrunk(&Cause::of(&found.report, found.settings.seed));
         if let Some(mistake) = self.look_for_mistake(&found) {
             if let Some(unshrunk) = &unshrunk {
                 unshrunk.remove_file();
@@ -154,6 +153,7 @@ impl<'a> Saver<'a> {
 
         let saved = prepared.save(&found, &prepared.request.failures);
         let row = prepared.row_of(&found.settings);
+        let cause = found.cause();
         let mut failure = Failure::of(found, unshrunk.as_ref().map(|unshrunk| unshrunk.size), row);
         match saved {
             Ok((file, test)) => {

@@ -62,6 +62,12 @@ pub struct Failure {
     /// Whether the peers are hosts that run whole programs.
     #[serde(skip)]
     pub has_hosts: bool,
+    /// Whether it is one of a pulled image that does not work from its own files. The search has gone on past it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_third_party: bool,
+    /// The remarks that bear on who is to blame, and on how to accept the failure.
+    #[serde(skip)]
+    pub advice: Vec<String>,
     /// The host that is most worth a look.
     #[serde(skip)]
     pub suspect: Option<String>,
@@ -153,9 +159,11 @@ impl Failure {
         Self {
             seed: found.settings.seed,
             name: found.name(),
+            is_third_party: found.third_party.is_some(),
             screen: screen(&found.story, violation.as_ref(), found.report.failure.as_deref(), &remark),
             suspect: suspect(&found.story, violation.as_ref()),
             headline: found.story.headline,
+            advice: found.story.advice,
             row,
             outcome: found.report.outcome,
             violation,

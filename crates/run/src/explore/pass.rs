@@ -16,7 +16,7 @@ const FILES_MAX: usize = 3;
 
 /// The kinds of faults that are listed as tried or not tried, each with the names of its entries in a plan.
 const KINDS: [(&str, &[&str]); 6] = [
-    ("crashes", &["crash", "kill", "shutdown"]),
+    ("crashes", &["crash", "kill", "shutdown", "recreate"]),
     ("partitions", &["partition", "cut"]),
     ("lost, late or repeated messages", &["link", "conditions", "drop", "delay_next", "duplicate_next", "hold"]),
     ("pauses", &["pause", "freeze", "stall", "slow", "slow_thread"]),

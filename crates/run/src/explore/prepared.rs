@@ -108,7 +108,8 @@ impl Prepared {
 
         // Each row is the first seed's run with the parameter `fault` set, and its round says how early it runs. A test
         // harness is meant for random faults, so with one the rows leave half of the time to the seeds.
-        let mut table_plan = TablePlan { rows: Vec::new(), shares_time: services.has_harness };
+        let mut table_plan =
+            TablePlan { rows: Vec::new(), shares_time: services.has_harness, unchecked: services.unchecked };
         for fault in services.rows {
             let mut run_request = RunRequest { seed: first_seed, ..first.run_request.clone() };
             run_request.values.insert("fault".into(), fault.text.clone().into());

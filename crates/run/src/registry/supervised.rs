@@ -17,12 +17,13 @@ use rumormill_images::{Cache, Image};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::inquiry::{Answer, Inquiry};
 use rumormill_programs::lock_step::{TIMEOUT, intern};
+use rumormill_programs::requests;
 use rumormill_search::Subject;
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
 use rumormill_supervisor::{
-    Config, Deployment, Environment, Installation, Message, Supervised, await_last_entry, await_ready, inquire,
-    share_start,
+    Config, Deployment, Environment, Installation, Message, OpenImage, Supervised, await_last_entry, await_ready,
+    inquire, share_start,
 };
 use serde_json::{Map, Value, json};
 
@@ -173,9 +174,8 @@ impl<'a> Loader<'a> {
         let (arguments, secrets, masks) = with_secrets.map_err(LoadError::Deployment)?;
         self.secrets = secrets;
         let deployed = if program.kind == ProgramKind::Servers {
-            Deployment::servers(installation.clone(), arguments, masks, folder, timeout, &mut |reference, folder| {
-                self.image(reference, folder)
-            })
+            let open: OpenImage<'_> = &mut |reference, folder| self.image(reference, folder);
+            Deployment::servers(installation.clone(), arguments, masks, folder, timeout, open, requests::new_client)
         } else {
             rumormill_programs::maelstrom::deploy(program.command.clone(), arguments, folder, timeout)
         };
@@ -348,7 +348,7 @@ impl Runnable for Entry {
         crate::Services {
             rows: self.programs.rows(parameters),
             has_harness: !self.programs.is_plain(),
-            is_spared_crashes: self.programs.is_spared_crashes(),
+            unchecked: self.programs.unchecked(parameters),
             start_allowance: self.programs.start_allowance(),
             basis: self.programs.basis(parameters),
         }
@@ -458,7 +458,7 @@ impl Runnable for Entry {
     }
 
     fn subject(&self, names: &[String]) -> Option<Subject> {
-        let [for_config, for_audit, for_home] = [&self.programs; 3].map(Arc::clone);
+        let [for_config, for_audit, for_home, for_traits] = [&self.programs; 4].map(Arc::clone);
         let subject = Subject::new(self.chosen(names))
             .configured_by(
                 move |parameters| for_config.config(parameters).map(Config::reusing),
@@ -472,6 +472,7 @@ impl Runnable for Entry {
             .hiding_idle_steps()
             .with_gauge(|host| host.as_any().downcast_ref().map_or(0, Supervised::work))
             .with_code_guidance(self.programs.code_guidance())
+            .with_host_traits(move |host| for_traits.traits_of(host))
             .with_waits(|host| host.downcast_ref::<Supervised>()?.waits());
         Some(subject)
     }

@@ -30,12 +30,14 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, deadline: &Deadline<'
     let inconclusive = merged.why_inconclusive(search);
     merged.list_coverage(&search.subject);
 
-    let Merged { mut summary, witnessed, failure, examples, causes, mut table, .. } = merged;
+    let Merged { mut summary, witnessed, failure, examples, third_parties, causes, mut table, .. } = merged;
     if let Some(table) = &mut table {
         search.table_plan.restore_kinds(table);
     }
     witnessed.assertions.report_to(&mut summary);
-    let mut findings = shrink_all(search, one_of_each_cause(failure, examples), summary.events, deadline).into_iter();
+    let mut failures = one_of_each_cause(failure, examples);
+    failures.extend(third_parties.into_iter().map(|run| Failed::Run(run.into())));
+    let mut findings = shrink_all(search, failures, summary.events, deadline).into_iter();
     let finding = findings.next();
     let mut further = Vec::new();
     for later in findings {
@@ -56,6 +58,8 @@ struct Merged {
     failure: Option<Failed>,
     /// The first failing run of each cause.
     examples: Vec<FailedRun>,
+    /// The same for each third party.
+    third_parties: Vec<FailedRun>,
     causes: Vec<Cause>,
     table: Option<Table>,
 }
@@ -73,6 +77,9 @@ impl Merged {
         }
         for run in &part.examples {
             run.add_to(&mut self.examples);
+        }
+        for run in &part.third_parties {
+            run.add_to(&mut self.third_parties);
         }
         if self.failure.is_none() {
             self.failure = part.failure;
@@ -115,7 +122,7 @@ impl Merged {
     /// Returns why the search is no pass, if it has had runs and none of them has failed.
     fn why_inconclusive(&self, search: &Search<'_>) -> Option<Inconclusive> {
         let has_runs = self.summary.seeds > 0 || self.witnessed.stuck.count > 0 || self.has_table_with_faults();
-        if self.failure.is_some() || !has_runs {
+        if self.failure.is_some() || !self.third_parties.is_empty() || !has_runs {
             return None;
         }
         if let Some(endless_runs) = self.witnessed.stuck.gap() {

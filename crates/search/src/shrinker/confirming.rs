@@ -88,7 +88,7 @@ impl<'a> Confirmation<'a> {
         if may_depend_on_earlier_runs && !self.deadline.has_passed() && !self.repeats_cold(&settings, &report)? {
             return Ok(self.nondeterminism(failed.settings.seed, &settings));
         }
-        let shrunk = FailedRun { settings, report, reason, names, branched_at: failed.branched_at };
+        let shrunk = FailedRun { settings, report, reason, names, ..failed };
         let found =
             Counterexample::explained(self.search, shrunk, self.rest_of_share(), &|| self.deadline.has_passed());
         Ok(Finding::Counterexample(Counterexample { tries, is_minimal, is_cut_short, ..found }.into()))

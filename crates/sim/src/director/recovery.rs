@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_core::Duration;
-use rumormill_core::facts::health::{FaultsEnded, HEALTH, Health, TESTS};
+use rumormill_core::facts::health::{FaultsEnded, HEALTH, Health, REQUEST, TESTS};
 use rumormill_core::plan::{Fault, Peers};
 use rumormill_core::trace::{LABEL, RECOVERING};
 
@@ -24,11 +24,31 @@ pub struct Recovery {
     recovering: BTreeSet<u32>,
     /// The changes of health with their times. The key is the host, and whether the health is that of the host's tests.
     pub changes: BTreeMap<(u32, bool), Vec<(u64, Health)>>,
+    /// The requests of the HTTP client, if it has sent any.
+    pub requests: Option<Requests>,
+}
+
+/// Counts HTTP requests by the result of their first attempt.
+#[derive(Clone, Copy)]
+pub struct Requests {
+    /// The host that has sent them.
+    pub client: u32,
+    /// The number of all.
+    pub sent: u64,
+    /// The number of those that have failed.
+    pub failed: u64,
 }
 
 impl Recovery {
     pub(super) fn new(within: Duration) -> Self {
-        Self { within, has_begun: false, is_over: false, recovering: BTreeSet::new(), changes: BTreeMap::new() }
+        Self {
+            within,
+            has_begun: false,
+            is_over: false,
+            recovering: BTreeSet::new(),
+            changes: BTreeMap::new(),
+            requests: None,
+        }
     }
 
     pub(super) fn noted(&mut self, time: u64, peer: u32, note: &Observed) {
@@ -38,6 +58,11 @@ impl Recovery {
             RECOVERING | LABEL => _ = self.recovering.remove(&peer),
             name @ (HEALTH | TESTS) if let Some(health) = Health::of(note.value) => {
                 self.changes.entry((peer, name == TESTS)).or_default().push((time, health));
+            }
+            REQUEST => {
+                let requests = self.requests.get_or_insert(Requests { client: peer, sent: 0, failed: 0 });
+                requests.sent += 1;
+                requests.failed += note.value;
             }
             _ => {}
         }

@@ -50,6 +50,9 @@ pub(super) enum Action {
     Reorder,
     Duplicate,
     Clock,
+    Reset,
+    Forget,
+    Recreate,
     /// Adds one delay to all messages from the target to some peers. Only [choices](super::choices) use this.
     Demote,
     /// Sends the request at this index in `Nemesis::requests`.
@@ -69,6 +72,9 @@ fn actions(kind: FaultKind) -> &'static [Action] {
         FaultKind::Delay => &[Action::Hold, Action::Reorder],
         FaultKind::Duplicate => &[Action::Duplicate],
         FaultKind::Clock => &[Action::Clock],
+        FaultKind::Reset => &[Action::Reset],
+        FaultKind::Forget => &[Action::Forget],
+        FaultKind::Recreate => &[Action::Recreate],
         _ => &[],
     }
 }

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use rumormill_core::plan::Fault;
+use rumormill_core::plan::{CLOCK_SETBACK_MAX, Fault};
+use rumormill_core::time::nanos;
 use serde::{Deserialize, Serialize};
 
 use crate::faults::ScheduledFault;
@@ -35,6 +36,22 @@ pub(crate) fn steps(timeline: &[Arc<ScheduledFault>], happened: &[bool], peer: u
         let before = std::mem::replace(&mut previous, clock).local_time(clock.since);
         sum.wrapping_add(clock.local_time(clock.since).wrapping_sub(before) as i64)
     })
+}
+
+/// Returns the part of a peer's latest offset that reaches back before the run's start, and that a [`Clock`] lacks.
+pub(crate) fn setback(timeline: &[Arc<ScheduledFault>], happened: &[bool], peer: u32) -> u64 {
+    let (mut since, mut offset) = (0, 0);
+    for (scheduled, &has_happened) in timeline.iter().zip(happened) {
+        if let Fault::Clock { offset_ns, .. } = scheduled.fault
+            && has_happened
+            && scheduled.at >= since
+            && scheduled.names(peer)
+        {
+            since = scheduled.at;
+            offset = offset_ns;
+        }
+    }
+    offset.min(0).unsigned_abs().saturating_sub(since).min(nanos(CLOCK_SETBACK_MAX))
 }
 
 impl Clock {

@@ -195,6 +195,9 @@ impl Settings {
             Fault::Crash { peers }
             | Fault::Kill { peers }
             | Fault::Shutdown { peers }
+            | Fault::ResetConnections { peers }
+            | Fault::ForgetConnections { peers }
+            | Fault::Recreate { peers }
             | Fault::Disk { peers, .. }
             | Fault::Restart { peers, .. }
             | Fault::Pause { peers }

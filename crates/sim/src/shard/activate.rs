@@ -1,5 +1,6 @@
 //! One activation: calls a handler, then applies its effects or holds them until its writes are durable.
 
+use rumormill_core::behaviour::Behaviour;
 use rumormill_core::plan::{SharedStart, Situation};
 use rumormill_core::trace::Kind;
 use rumormill_core::{Activation, Context, Instant, PeerId, Wire};
@@ -45,6 +46,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let is_machine_boot = matches!(entry, Entry::Boot) && self.shared.situation.file_system.is_some();
         let powerless = if is_machine_boot { self.powerless() } else { 0 };
         let power_cut_second = if is_machine_boot { self.power_cut_second(index) } else { 0 };
+        let has_moved = is_machine_boot && self.has_moved(number);
         let is_past_end = self.delayed_end.get() > 0 && self.would_be_over(time);
         let cell = &mut self.cells[index];
         let activation = cell.meta.activations;
@@ -53,6 +55,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.tally.digest.add(entry, time, u64::from(number) << 32 | u64::from(activation), content);
         let is_skewed = cell.meta.is(SKEWED);
         let now = if is_skewed { self.clocks[&(index as u64)].local_time(time) } else { time };
+        let has_setback = is_skewed && self.shared.situation.has(Behaviour::ClocksBeforeStart);
+        let clock_setback = if has_setback { clock::setback(&self.timeline, &self.happened, number) } else { 0 };
         let (me, ending, incarnation) = (PeerId(u64::from(number)), cell.meta.ending(), cell.meta.incarnation);
         let parts = Activation {
             me,
@@ -76,6 +80,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                     incarnation,
                     powerless,
                     power_cut_second,
+                    clock_setback,
+                    has_moved,
+                    is_disturbed: self.is_disturbed || self.shared.situation.is_disturbed,
                     timing: self.network.timing,
                     shared_start: self
                         .shared

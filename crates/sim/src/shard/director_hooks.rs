@@ -118,6 +118,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
 
     /// Reports a fault or a recovery to the activity recorder and the final reads.
     pub(super) fn disturb(&mut self, time: u64, disturbance: Disturbance) {
+        self.is_disturbed = true;
         if let Some(activity) = &mut self.activity {
             activity.disturbed(disturbance == Disturbance::Restart);
         }

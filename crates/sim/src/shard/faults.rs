@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rumormill_core::facts::Complaint;
-use rumormill_core::facts::health::{FREEZE, THAW};
+use rumormill_core::facts::health::{FORGET_CONNECTIONS, FREEZE, RESET_CONNECTIONS, THAW};
 use rumormill_core::plan::{DiskFate, Fault};
 use rumormill_core::time::nanos;
 use rumormill_core::trace::Kind;
@@ -80,7 +80,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.faults += 1;
         self.recorder.write(time, 0, Kind::Fault, CauseOf::<P, F>::default(), |event| {
             event.name = fault.name().into();
-            event.text = fault.describe(self.shared.peers);
+            event.text = fault.as_applied(time, &self.shared.situation).describe(self.shared.peers);
         })
     }
 
@@ -125,9 +125,11 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 self.cells[index].meta.set(if *disk == DiskFate::Lost { RESTARTS | WIPES } else { RESTARTS }, true);
             }
             Fault::Join { .. } if !meta.is(UP | CRASHED) => self.boot(time, index, Kind::Started),
-            Fault::Pause { .. } | Fault::Resume { .. } if let Some(request) = self.freeze_request(fault) => {
-                let is_running = meta.is(UP) && !meta.is(STOPPING);
-                is_running.then(|| self.request(trigger, request));
+            Fault::Recreate { .. } if meta.is(UP) => self.recreate(trigger),
+            _ if let Some(request) = self.request_for(fault) => {
+                if meta.is(UP) && !meta.is(STOPPING) {
+                    self.request(trigger, request);
+                }
             }
             Fault::Pause { .. } if meta.is(UP) && !meta.is(STOPPING) || !self.begun => {
                 self.backlogs.entry(index as u64).or_default().paused = true;
@@ -151,10 +153,19 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
-    /// Returns the request that stands for a pause or its end, if the peers are the services of a Compose file.
-    fn freeze_request(&self, fault: &Fault) -> Option<P::Request> {
-        P::tested_servers(&self.config).filter(|servers| servers.is_compose_file)?;
-        P::parse_request(&self.config, if matches!(fault, Fault::Pause { .. }) { FREEZE } else { THAW })
+    /// Returns the request that stands for a fault which a host's own kernel applies.
+    fn request_for(&self, fault: &Fault) -> Option<P::Request> {
+        let (text, needs_compose_file) = match fault {
+            Fault::Pause { .. } => (FREEZE, true),
+            Fault::Resume { .. } => (THAW, true),
+            Fault::ResetConnections { .. } => (RESET_CONNECTIONS, false),
+            Fault::ForgetConnections { .. } => (FORGET_CONNECTIONS, false),
+            _ => return None,
+        };
+        if !P::tested_servers(&self.config)?.is_compose_file && needs_compose_file {
+            return None;
+        }
+        P::parse_request(&self.config, text)
     }
 
     pub(super) fn resume(&mut self, time: u64, index: usize) {

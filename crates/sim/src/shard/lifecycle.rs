@@ -75,6 +75,24 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.power_cuts.get(&(index as u64)).map_or(0, |time| Duration::from_nanos(*time).as_secs())
     }
 
+    /// See [`Situation::has_moved`](rumormill_core::plan::Situation::has_moved).
+    #[cold]
+    pub(super) fn has_moved(&self, peer: u32) -> bool {
+        let moves = self.applied().filter(|entry| matches!(entry.fault, Fault::Recreate { .. }) && entry.names(peer));
+        !moves.count().is_multiple_of(2)
+    }
+
+    /// Stops a running peer gracefully, and restarts it as soon as it has stopped.
+    pub(super) fn recreate(&mut self, trigger: Trigger<CauseOf<P, F>>) {
+        let Trigger { time, index, .. } = trigger;
+        self.shut_down(trigger);
+        if self.cells[index].meta.is(STOPPING) {
+            self.cells[index].meta.set(RESTARTS, true);
+        } else {
+            self.reboot(time, index, DiskFate::Kept);
+        }
+    }
+
     /// Calls `on_stop`, and returns whether the peer has asked to keep running.
     fn call_on_stop(&mut self, trigger: Trigger<CauseOf<P, F>>, ending: Ending) -> bool {
         self.cells[trigger.index].meta.set_ending(ending);

@@ -6,20 +6,17 @@ use std::num::NonZero;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rumormill_core::plan::STOP_TIMEOUT;
+use rumormill_core::plan::{HOSTS_MAX, STOP_TIMEOUT};
 use rumormill_kernel::linux::{DISK_BYTES, Privileges};
 use serde::Deserialize;
 
 use super::accounts;
 use super::container::{Container, DeclaredMount, networks};
 use super::copies::Copies;
-use super::host::HTTP_CLIENT;
 use super::policy::{Policy, Restart};
 use super::probing::{HealthCheck, Probing};
 use super::trial::Trial;
 use super::workload::OF_REQUESTS;
-
-const HOSTS_MAX: usize = 200;
 
 /// A longer `stop_grace_period` is cut to this.
 const STOP_TIMEOUT_MAX: Duration = Duration::from_secs(24 * 3600);
@@ -64,11 +61,15 @@ pub(crate) struct Declared {
     pub after: Option<Vec<String>>,
     pub after_start: Vec<String>,
     pub after_exit: Vec<String>,
+    /// Those of `after` and `after_exit` without which it starts too, once they have turned unhealthy or failed.
+    pub optional: Vec<String>,
     pub post_start: Vec<Vec<String>>,
     pub files: BTreeMap<String, File>,
     pub environment: BTreeMap<String, String>,
+    /// The variables of its image that it does not get.
+    pub unset: Vec<String>,
     pub client: bool,
-    /// The arguments of `http_client(..)`, which say what our own client program is to send.
+    /// The arguments of `http_client(..)`, which say what our own client is to send.
     pub requests: Option<serde_json::Value>,
     pub test: Test,
     /// Whether its health check asks for a role, and so counts only at its first start.
@@ -76,6 +77,12 @@ pub(crate) struct Declared {
     pub restart: Restart,
     pub may_die: bool,
     pub may_abort: bool,
+    /// If false, a crash loses none of its files.
+    pub power_cuts: Option<bool>,
+    /// If false, neither the table nor a nemesis that names no hosts kills it.
+    pub crashes: Option<bool>,
+    /// Whether it has the same address after it is recreated.
+    pub keeps_address: bool,
     pub user: Option<String>,
     pub capabilities: Vec<String>,
     pub dropped_capabilities: Vec<String>,
@@ -100,6 +107,8 @@ pub(crate) struct Declared {
     pub domainname: Option<String>,
     /// The host whose network it shares, or `host` or `none`.
     pub network_of: Option<String>,
+    /// It reaches only the hosts that have one of these networks. A host without any reaches all.
+    pub networks: Vec<String>,
     /// Whether its image is built, and not pulled.
     pub is_built: bool,
     /// Further names that its image may have.
@@ -117,6 +126,12 @@ pub(crate) struct Declared {
     pub network_owner: Option<u32>,
     #[serde(skip)]
     pub probing: Option<Probing>,
+    /// Whether a service of a Compose file waits until it is healthy.
+    #[serde(skip)]
+    pub is_awaited_healthy: bool,
+    /// Whether some services wait for its health or its exit, but none requires that.
+    #[serde(skip)]
+    pub is_optional: bool,
     /// The real files that `files` names.
     #[serde(skip)]
     pub copies: Copies,
@@ -177,8 +192,9 @@ impl Servers {
         let mut servers = Self::deserialize(arguments).map_err(|error| format!("servers: {error}"))?;
         servers.add_http_client()?;
         let hosts = &servers.hosts;
-        if !(1..=HOSTS_MAX).contains(&hosts.len()) {
-            return Err(format!("servers needs 1 to {HOSTS_MAX} hosts, not {}", hosts.len()));
+        let count = hosts.iter().filter(|host| host.requests.is_none()).count();
+        if !(1..=HOSTS_MAX).contains(&count) {
+            return Err(format!("servers needs 1 to {HOSTS_MAX} hosts, not {count}"));
         }
         hosts.iter().enumerate().try_for_each(|(index, host)| host.check(&hosts[..index]))?;
         if servers.workload.is_some() != hosts.iter().any(|host| host.client) {
@@ -187,21 +203,37 @@ impl Servers {
             );
         }
         networks::join(&mut servers.hosts)?;
+        servers.mark_awaited();
         servers.order_starts()?;
         Ok(servers)
     }
 
-    /// Gives the host of `http_client(..)` its program, and the test its workload.
+    /// Gives a test with `http_client(..)` its workload.
     fn add_http_client(&mut self) -> Result<(), String> {
+        if self.hosts.iter().all(|host| host.requests.is_none()) {
+            return Ok(());
+        }
         let clients = self.hosts.iter().filter(|host| host.client).count();
-        let Some(host) = self.hosts.iter_mut().find(|host| host.requests.is_some()) else { return Ok(()) };
         if clients > 1 || self.workload.is_some() {
             return Err("http_client(..) brings its own workload; remove `workload`, and the other clients".into());
         }
-        // The options keep the user's own modules and variables out of it.
-        host.command = vec![crate::python::interpreter(), "-I".into(), "-S".into(), HTTP_CLIENT.into()];
         self.workload = Some(OF_REQUESTS.into());
         Ok(())
+    }
+
+    /// Tells each host how the services of a Compose file wait for it.
+    fn mark_awaited(&mut self) {
+        let [mut healthy, mut optional, mut required] = [const { Vec::new() }; 3];
+        for host in self.hosts.iter().filter(|host| host.from_compose) {
+            healthy.extend(host.after.iter().flatten().cloned());
+            for name in host.after.iter().flatten().chain(&host.after_exit) {
+                if host.optional.contains(name) { optional.push(name.clone()) } else { required.push(name.clone()) }
+            }
+        }
+        for host in &mut self.hosts {
+            host.is_awaited_healthy = healthy.contains(&host.name);
+            host.is_optional = optional.contains(&host.name) && !required.contains(&host.name);
+        }
     }
 
     /// Decides what shows that each host is ready, once its image is known.
@@ -220,9 +252,7 @@ impl Servers {
                 other => other,
             };
         }
-        let healthy = self.hosts.iter().filter(|host| host.from_compose).flat_map(|host| host.after.iter().flatten());
-        let healthy = Vec::from_iter(healthy);
-        match self.hosts.iter().find(|host| host.ready.is_none() && healthy.contains(&&host.name)) {
+        match self.hosts.iter().find(|host| host.ready.is_none() && host.is_awaited_healthy) {
             Some(Declared { name, .. }) => {
                 Err(format!("a service waits for {name} to be healthy; give {name} a healthcheck"))
             }
@@ -273,6 +303,11 @@ impl Declared {
 
     pub fn only_runs_tests(&self) -> bool {
         matches!(self.test, Test::Own(true))
+    }
+
+    /// Whether it has a command that starts with the host.
+    pub fn starts_command(&self) -> bool {
+        !self.only_runs_tests() && self.requests.is_none()
     }
 
     /// Returns which ends of its processes fail the run. That is judged before any role is asked.
@@ -395,7 +430,7 @@ impl Declared {
             Err(format!("{name} needs an image for init, read_only, network_of, domainname or volumes_from"))
         } else if self.has_tests() && !self.from_compose {
             Err(format!("{name} is no service of a Compose file, so it cannot have `test`; use run_command(..)"))
-        } else if self.command.is_empty() && self.image.is_none() {
+        } else if self.command.is_empty() && self.image.is_none() && self.requests.is_none() {
             Err(format!("the command of {name} is empty"))
         } else if self.commands().skip(1).any(Vec::is_empty) {
             Err(format!("`setup` or `ready` of {name} is an empty command; leave it out"))

@@ -19,6 +19,7 @@ use super::policy::Policy;
 use super::probing::Probing;
 use super::root::Root;
 use super::{Deployment, accounts, etc};
+use crate::lock;
 use crate::machine::sdk;
 
 /// The variables of every program. With several processors, Go's runtime can spin, and count its laps, until another
@@ -43,11 +44,6 @@ const VARIABLE_BYTES: usize = 10;
 const PYTHON_FOLDER: &str = "/tmp/.python";
 const PYTHON_CLIENT: &str = include_str!("../../python/client.py");
 const PYTHON_CHECKS: &str = include_str!("../../python/checks.py");
-
-/// The path of the program of `http_client(..)`, its text, and the variable that has its requests.
-pub(super) const HTTP_CLIENT: &str = "/tmp/.python/http_client.py";
-const HTTP_CLIENT_TEXT: &str = include_str!("../../python/_http_client.py");
-const REQUESTS: &str = "RUMORMILL_REQUESTS";
 
 /// Paths with their contents.
 type Files = Vec<(String, String)>;
@@ -149,8 +145,25 @@ impl HostSpec {
 }
 
 impl Declared {
+    /// Whether it has no placeholders. With them, a host depends on all parameters, and runs that differ in one cannot
+    /// share its start.
+    const fn is_literal(&self) -> bool {
+        self.from_compose || self.requests.is_some()
+    }
+
     fn full_name(&self) -> Option<String> {
         Some(format!("{}.{}", self.hostname(), self.domainname.as_ref()?))
+    }
+
+    fn python_checks(&self) -> Option<(String, String)> {
+        if self.client { Some((format!("{PYTHON_FOLDER}/rumormill/checks.py"), PYTHON_CHECKS.into())) } else { None }
+    }
+
+    /// Returns the root of its container, with these files and those that every container has.
+    fn root_with(&self, container: &Container, mut files: Files) -> Result<Arc<Root>, String> {
+        files.extend(self.python_checks());
+        files.push(("/etc/host.conf".into(), etc::ALL_ADDRESSES.into()));
+        container.root_with(&files).map(Arc::new).map_err(|why| format!("the files of {}: {why}", self.name))
     }
 
     /// Returns the lines that Docker writes to `/etc/hosts`. Only its name server knows the other containers.
@@ -163,6 +176,17 @@ impl Declared {
 
 impl Deployment {
     pub(crate) fn host(&self, names: &[String], index: usize, parameters: &Parameters) -> Result<HostSpec, String> {
+        if let Some(host) = lock(&self.literal_hosts).get(&index) {
+            return Ok(host.clone());
+        }
+        let host = self.build_host(names, index, parameters)?;
+        if self.declared(host.number).is_literal() {
+            lock(&self.literal_hosts).insert(index, host.clone());
+        }
+        Ok(host)
+    }
+
+    fn build_host(&self, names: &[String], index: usize, parameters: &Parameters) -> Result<HostSpec, String> {
         let mut host = self.machine(names, index, parameters)?;
         let Declared { command, setup, ready, post_start, .. } = self.declared(host.number);
         host.set_command(self.command(&host, command)?);
@@ -181,36 +205,28 @@ impl Deployment {
         let declared = self.declared(index as u32 + 1);
         let name = &names[index];
         let addresses = self.shared_addresses();
-        // With placeholders, a host depends on all parameters, and runs that differ in one cannot share its start.
-        let is_literal = declared.from_compose || declared.requests.is_some();
-        let placeholders = if self.are_nodes() || self.code.is_some() || is_literal {
+        let placeholders = if self.are_nodes() || self.code.is_some() || declared.is_literal() {
             Placeholders::default()
         } else {
             Placeholders::new(names, &addresses, index, &self.installation.folder, parameters)
         };
         let hostname = declared.hostname.as_ref().unwrap_or(name);
-        let known = self.names_known_to(declared, names, &addresses);
+        let known = self.names_known_to(index as u32 + 1, names, &addresses);
         let files = self.files(declared, etc::names(&known, hostname), &placeholders)?;
-        let checks = declared.client.then(|| (format!("{PYTHON_FOLDER}/rumormill/checks.py"), PYTHON_CHECKS.into()));
         let mut former = None;
         let (root, files, system_files) = match &declared.container {
             Some(container) => {
-                let root_of = |container: &Container, mut files: Files| {
-                    files.extend(checks.clone());
-                    files.push(("/etc/host.conf".into(), etc::ALL_ADDRESSES.into()));
-                    container.root_with(&files).map(Arc::new).map_err(|why| format!("the files of {name}: {why}"))
-                };
                 let older = container.former.as_ref().unwrap_or(container);
-                former = Some((root_of(older, files)?, Arc::clone(older)));
+                former = Some((declared.root_with(older, files)?, Arc::clone(older)));
                 let address = (!container.isolation.is_offline).then(|| addresses.of(index as u32 + 1, false));
                 let listed = if declared.from_compose { &declared.own_names(address) } else { &known };
                 let files = self.files(declared, etc::of_docker(container, listed, hostname), &placeholders)?;
-                (root_of(container, files)?, Vec::new(), Vec::new())
+                (declared.root_with(container, files)?, Vec::new(), Vec::new())
             }
             None => {
                 let in_home = |(path, text)| (Path::new(HOME).join(path).display().to_string(), text);
                 let files = [(format!("{HOME}/"), String::new())].into_iter().chain(files.into_iter().map(in_home));
-                let system_files = etc::identity(name, declared.user()?).into_iter().chain(checks);
+                let system_files = etc::identity(name, declared.user()?).into_iter().chain(declared.python_checks());
                 (Arc::clone(&self.installation.root), files.collect(), system_files.collect())
             }
         };
@@ -258,6 +274,17 @@ impl Deployment {
         })
     }
 
+    /// Gives a service its spare address, also in its `/etc/hosts`.
+    pub(crate) fn move_to_spare(&self, host: &mut HostSpec) -> Result<(), String> {
+        let Some(container) = &host.container else { return Ok(()) };
+        let declared = self.declared(host.number);
+        host.addresses = host.addresses.clone().of_moved(host.number);
+        let listed = declared.own_names(Some(host.addresses.of(host.number, false)));
+        let files = self.files(declared, etc::of_docker(container, &listed, &host.hostname), &host.placeholders)?;
+        host.root = declared.root_with(container, files)?;
+        Ok(())
+    }
+
     fn shared_addresses(&self) -> Addresses {
         if self.declared.iter().all(|host| host.network_owner.is_none()) {
             return self.addresses.clone();
@@ -271,14 +298,15 @@ impl Deployment {
     }
 
     /// Returns all names that a host can resolve, as lines of `/etc/hosts`.
-    fn names_known_to(&self, host: &Declared, names: &[String], addresses: &Addresses) -> Vec<(IpAddr, String)> {
+    fn names_known_to(&self, own: u32, names: &[String], addresses: &Addresses) -> Vec<(IpAddr, String)> {
         let line = |(number, name): (u32, &String)| {
             let other @ Declared { hostname, aliases, .. } = self.declared(number);
             let all = hostname.iter().filter(|hostname| *hostname != name).chain([name]).chain(aliases);
             (addresses.of(number, false), Vec::from_iter(other.full_name().into_iter().chain(all.cloned())).join(" "))
         };
-        let online = (1..).zip(names).filter(|(number, _)| !self.is_offline(*number));
-        host.own_names(None).into_iter().chain(online.map(line)).collect()
+        let online =
+            (1..).zip(names).filter(|(number, _)| !self.is_offline(*number) && self.are_connected(own, *number));
+        self.declared(own).own_names(None).into_iter().chain(online.map(line)).collect()
     }
 
     /// Adds the Python client and the declared texts, whose paths are relative.
@@ -287,7 +315,6 @@ impl Deployment {
             let modules = [("__init__", ""), ("client", PYTHON_CLIENT)];
             files.extend(modules.map(|(name, code)| (format!("{PYTHON_FOLDER}/rumormill/{name}.py"), code.into())));
         }
-        files.extend(host.requests.is_some().then(|| (HTTP_CLIENT.into(), HTTP_CLIENT_TEXT.into())));
         for (path, file) in &host.files {
             if let File::Text(text) = file {
                 files.push((path.clone(), placeholders.fill(text)?));
@@ -308,7 +335,7 @@ impl Deployment {
         for (name, value) in &host.environment {
             environment.insert(name, placeholders.fill(value)?);
         }
-        environment.extend(host.requests.as_ref().map(|requests| (REQUESTS, requests.to_string())));
+        environment.retain(|name, _| !host.unset.iter().any(|unset| unset == name));
         if self.code.is_some() {
             let used = environment.iter().map(|(name, value)| name.len() + value.len() + VARIABLE_BYTES).sum::<usize>();
             environment.insert("RUMORMILL_PADDING", ".".repeat(used.next_multiple_of(ENVIRONMENT_BYTES) - used));

@@ -89,9 +89,7 @@ impl Deployment {
         );
         if !spared.is_empty() {
             let spared = spared.join(", ");
-            warnings.push(format!(
-                "if crashes are turned on, they spare the hosts that only run tests ({spared}); `expose` marks a server"
-            ));
+            warnings.push(format!("crashes spare the hosts that only run tests ({spared}); `expose` marks a server"));
         }
         warnings
     }
@@ -112,6 +110,10 @@ impl Deployment {
         if may_crash && !servers.is_empty() { servers } else { hosts }
     }
 
+    pub(super) fn may_be_killed(&self, number: u32) -> bool {
+        self.declared(number).crashes != Some(false)
+    }
+
     /// Lets the entries of a plan that name no hosts hit the servers, and call the clients.
     pub fn aim(&self, plan: &mut Plan) {
         // The experiment of a Compose file cannot know whether its images have templates.
@@ -121,7 +123,10 @@ impl Deployment {
         for timed in plan.faults.iter_mut().filter(|_| !self.are_nodes()) {
             match &mut timed.fault {
                 Fault::Nemesis(nemesis) if nemesis.peers == Peers::All => {
-                    nemesis.peers = Peers::Numbers(self.victims(nemesis.kinds.iter().any(takes_down)));
+                    let may_crash = nemesis.kinds.iter().any(takes_down);
+                    let mut victims = self.victims(may_crash);
+                    victims.retain(|number| !may_crash || self.may_be_killed(*number));
+                    nemesis.peers = Peers::Numbers(victims);
                 }
                 Fault::Clients(clients) if clients.peers == Peers::All && !self.has_templates() => {
                     clients.peers = Peers::Numbers(self.numbers(true));

@@ -1,5 +1,7 @@
 //! What the services of a Compose file mean for its search: the rows of its table, its times, and what a pass rests on.
 
+use std::collections::BTreeMap;
+
 use rumormill_core::plan::{Round, TableFault, TableFaultKind};
 use rumormill_core::{Duration, Parameters};
 
@@ -36,13 +38,6 @@ impl Deployment {
         self.own_tests.compose_options.is_some() && !has_harness
     }
 
-    /// Whether this is the experiment of a Compose file that gets no crashes unless it asks, as at Antithesis.
-    #[must_use]
-    pub fn is_spared_crashes(&self) -> bool {
-        let options = self.own_tests.compose_options.as_ref();
-        self.has_templates() && options.is_some_and(|names| names.iter().all(|name| name != "crashes"))
-    }
-
     pub(crate) fn looks_like_test(&self, host: &Declared) -> bool {
         let command = host.container.iter().flat_map(|container| container.command(host.command.clone()));
         // The shell has a `test` of its own.
@@ -55,7 +50,11 @@ impl Deployment {
     }
 
     /// Lets the faults wait for the services that do their work and exit, since those were not written for faults.
+    /// An optional service that does not even start without faults need not work after them.
     pub(super) fn await_tasks(&mut self) {
+        for number in self.numbers(false) {
+            self.declared[number as usize - 1].may_die |= self.usual(number).is_left_out;
+        }
         let is_task = |number: &u32| self.is_plain() && self.usual(*number).is_task;
         let tasks = Vec::from_iter(self.numbers(false).into_iter().filter(is_task));
         let is_test = |number: u32| tasks.contains(&number) && self.looks_like_test(self.declared(number));
@@ -122,6 +121,29 @@ impl Deployment {
         if has_exited { Duration::ZERO } else { turns[number as usize - 1] }
     }
 
+    /// Whether a service's own settings rule out a kind of fault.
+    fn is_spared(&self, number: u32, kind: TableFaultKind) -> bool {
+        match kind {
+            TableFaultKind::Kill | TableFaultKind::Unplug => !self.may_be_killed(number),
+            TableFaultKind::PowerOff => !self.may_be_killed(number) || self.traits_of(number).keeps_files,
+            TableFaultKind::Recreate => !self.may_move(number),
+            _ => false,
+        }
+    }
+
+    /// Returns the services that have no health check, each with whether it at least has a port to watch.
+    #[must_use]
+    pub fn unchecked(&self, parameters: &Parameters) -> BTreeMap<String, bool> {
+        let mut unchecked = BTreeMap::new();
+        for number in self.numbers(false) {
+            let host = self.declared(number);
+            if host.probing.is_none() || host.role_check || !self.watches_health(parameters) {
+                unchecked.insert(host.name.clone(), self.shows_health(number));
+            }
+        }
+        unchecked
+    }
+
     /// Returns the faults of the table.
     #[must_use]
     pub fn rows(&self, parameters: &Parameters) -> Vec<TableFault> {
@@ -142,13 +164,19 @@ impl Deployment {
             (TableFaultKind::Freeze, true, true),
             (TableFaultKind::CutOff, has_network, true),
             (TableFaultKind::Slow, has_network, true),
+            (TableFaultKind::Rewind, is_on("clock_skew"), false),
+        ];
+        let instant_kinds = [
+            (TableFaultKind::Reset, has_network),
+            (TableFaultKind::Forget, has_network),
+            (TableFaultKind::Recreate, has_network && has_crashes),
         ];
         let mut victims = self.victims(true);
         let mut rows = vec![TableFault::new(Round::Calm, TableFaultKind::Nothing, &[], "")];
         for number in self.numbers(false) {
             let host = self.declared(number);
             for (kind, is_tried, may_last) in kinds {
-                if !is_tried || !victims.contains(&number) {
+                if !is_tried || !victims.contains(&number) || self.is_spared(number, kind) {
                     continue;
                 }
                 rows.push(TableFault::new(Round::Brief, kind, &[&host.name], BRIEF));
@@ -156,14 +184,20 @@ impl Deployment {
                     rows.push(TableFault::new(Round::Long, kind, &[&host.name], &long));
                 }
             }
+            for (kind, is_tried) in instant_kinds {
+                if is_tried && victims.contains(&number) && !self.is_spared(number, kind) {
+                    rows.push(TableFault::new(Round::Brief, kind, &[&host.name], ""));
+                }
+            }
             if self.is_plain() && has_network && (victims.contains(&number) || !self.looks_like_test(host)) {
                 rows.push(TableFault::new(Round::Brief, TableFaultKind::LateStart, &[&host.name], ""));
             }
         }
+        let kind = if has_crashes { TableFaultKind::Kill } else { TableFaultKind::Freeze };
+        victims.retain(|number| !self.is_spared(*number, kind));
         // The first of a pair comes back first, so it should be the one that needs the other.
         victims.sort_by_key(|number| std::cmp::Reverse(self.turn_to_fail(*number, false)));
         let hosts = Vec::from_iter(victims.into_iter().map(|number| self.declared(number)));
-        let kind = if has_crashes { TableFaultKind::Kill } else { TableFaultKind::Freeze };
         for (index, first) in hosts.iter().enumerate() {
             for second in &hosts[index + 1..] {
                 if hosts.len() <= ALL_PAIRS_MAX || first.predecessors().any(|name| *name == second.name) {
@@ -216,6 +250,10 @@ impl Deployment {
                     .into(),
             ),
             (!has_crashes, "No crashes were tried; add --crashes.".into()),
+            (
+                !parameters.flag("power_cuts").unwrap_or(false),
+                "Power cuts, which lose what is not synced, were not tried; add --power-cuts.".into(),
+            ),
         ];
         lines.into_iter().filter_map(|(holds, line)| holds.then_some(line)).collect()
     }

@@ -13,9 +13,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::Deployment;
-use crate::roles::rehearsal::{Mentions, Rehearsal};
 use crate::roles::tester::Tester;
-use crate::{Seen, Supervised};
+use crate::{Rehearsed, Seen, Supervised};
 
 /// A trial goes on while it is within one of these limits of seconds and events. So only an idle one gets long.
 const LIMITS: [(u32, u64); 2] = [(60, 20_000), (600, 2_000)];
@@ -38,8 +37,11 @@ pub(crate) struct Trial {
     pub has_harness: bool,
     /// Whether the requests of `http_client(..)` have been tried.
     pub has_rehearsed: bool,
-    #[serde(skip_serializing_if = "Mentions::is_empty")]
-    pub mentions: Mentions,
+    /// The fields of [`Rehearsed`].
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub mentions: BTreeMap<String, u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub redirect: Option<String>,
     pub hosts: BTreeMap<String, Usual>,
 }
 
@@ -52,6 +54,9 @@ pub(crate) struct Usual {
     pub runs_for: Option<u32>,
     /// Whether it does its work at the start and exits, as a migration does.
     pub is_task: bool,
+    /// Whether it is optional, and does not get ready.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_left_out: bool,
     pub suite: Option<Suite>,
 }
 
@@ -127,13 +132,17 @@ impl Deployment {
         Ok(arguments)
     }
 
-    /// Returns what the rehearsal of `http_client(..)` has measured, if some answers were plain text.
-    pub(crate) fn mentions(&self) -> Option<&Mentions> {
-        Some(&self.own_tests.trial.as_ref()?.mentions).filter(|mentions| !mentions.is_empty())
+    /// Returns what the rehearsal of `http_client(..)` has found out.
+    pub(super) fn rehearsed(&self) -> Rehearsed {
+        match &self.own_tests.trial {
+            Some(trial) => Rehearsed { mentions: trial.mentions.clone(), redirect: trial.redirect.clone() },
+            None => Rehearsed::default(),
+        }
     }
 
     pub(crate) fn usual(&self, number: u32) -> &Usual {
-        static UNKNOWN: Usual = Usual { ports: Vec::new(), runs_for: None, is_task: false, suite: None };
+        static UNKNOWN: Usual =
+            Usual { ports: Vec::new(), runs_for: None, is_task: false, is_left_out: false, suite: None };
         let trial = self.own_tests.trial.as_ref();
         trial.and_then(|trial| trial.hosts.get(&self.declared(number).name)).unwrap_or(&UNKNOWN)
     }
@@ -177,6 +186,7 @@ impl Deployment {
                 trial.has_harness |= host.has_reported();
                 let declared = self.declared(host.number);
                 let usual = trial.hosts.entry(declared.name.clone()).or_default();
+                usual.is_left_out = host.is_left_out;
                 let is_running = !host.has_ended_well && !host.fate.has_ended && declared.is_under_test();
                 usual.runs_for = is_running.then(|| second.saturating_sub(host.started_at.as_secs_f64() as u32));
                 if since_ready <= START {
@@ -214,12 +224,15 @@ impl Deployment {
     fn try_requests(self: &Arc<Self>, trial: Trial) -> Result<Trial, String> {
         let mut verdict = None;
         self.run_calmly(|_, _, hosts| {
-            verdict = hosts.iter().find_map(|host| host.role::<Rehearsal>()?.verdict.clone());
+            verdict = hosts.iter().find_map(|host| host.rehearsal.clone());
             verdict.is_none() && trial.ready_after.is_some()
         });
         match verdict.transpose() {
             Err(why) => Err(format!("the requests do not work even without faults: {}", self.masks.mask(&why))),
-            Ok(mentions) => Ok(Trial { has_rehearsed: true, mentions: mentions.unwrap_or_default(), ..trial }),
+            Ok(rehearsed) => {
+                let Rehearsed { mentions, redirect } = rehearsed.unwrap_or_default();
+                Ok(Trial { has_rehearsed: true, mentions, redirect, ..trial })
+            }
         }
     }
 }

@@ -12,7 +12,7 @@ use rumormill_core::plan::{SiteSet, Strike};
 use rumormill_kernel::driver::{Boot, Clocks, Effects, Input};
 use rumormill_kernel::fs::{Record, SetUpFiles};
 use rumormill_kernel::linux::{Pid, Remains, SafeguardsUsed, VolumeUpdate};
-use rumormill_kernel::net::Port;
+use rumormill_kernel::net::{HostQuery, Port};
 
 use super::job::{Job, JobEnd, Purpose};
 use crate::deployment::HostSpec;
@@ -45,11 +45,11 @@ impl Activation {
 pub(crate) enum Question {
     FaultPoint(Arc<str>),
     Site(Site),
-    /// Whether the names of this host fail to resolve. Only a host that asks thus depends on it.
-    Absence(u32),
+    /// What its name server must know of another host. Only a host that asks thus depends on it.
+    Host(HostQuery),
 }
 
-/// A fault point that fires, and a host that is absent, have the answer [`Strike::Fail`].
+/// A fault point that fires, and a query about a host that is true, have the answer [`Strike::Fail`].
 pub(crate) type Answer = Option<Strike>;
 
 #[derive(Clone)]
@@ -132,6 +132,7 @@ impl Hash for Cause {
                     }
                     Input::Text(text) => text.hash(state),
                     Input::Time | Input::Unpark | Input::Terminate | Input::Kill => {}
+                    Input::ResetConnections | Input::ForgetConnections => {}
                 }
             }
             Self::Order(order) => order.hash(state),

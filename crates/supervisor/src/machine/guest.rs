@@ -185,8 +185,8 @@ impl Guest for Running<'_> {
         }
     }
 
-    fn is_absent(&mut self, host: u32) -> bool {
-        (self.ask)(&Question::Absence(host)).is_some()
+    fn answer(&mut self, query: rumormill_kernel::net::HostQuery) -> bool {
+        (self.ask)(&Question::Host(query)).is_some()
     }
 
     fn waiting_on_futex(&mut self, thread: Tid, is_spurious: bool) {

@@ -40,7 +40,10 @@ impl Machine {
     ) -> Result<i32, String> {
         let start = self.state.kernel.clocks();
         let activate = |machine: &mut Self, time: u64, cause| {
-            let clocks = Clocks { monotonic: time, realtime: start.realtime + time.saturating_sub(start.monotonic) };
+            let clocks = Clocks {
+                monotonic: time,
+                realtime: start.realtime + time.saturating_sub(start.monotonic).cast_signed(),
+            };
             machine
                 .activate(Activation::new(clocks, cause), Default::default(), &mut |_| None)
                 .map_err(Refusal::into_why)

@@ -5,7 +5,7 @@ use std::fmt;
 use nix::sys::signal::Signal;
 use rumormill_core::coverage::hash;
 use rumormill_core::escape::shell_word;
-use rumormill_core::facts::health::{FREEZE, FaultsEnded, THAW};
+use rumormill_core::facts::health::{FORGET_CONNECTIONS, FREEZE, FaultsEnded, RESET_CONNECTIONS, THAW};
 use rumormill_core::facts::{ExitStatus, HostCommand, OnFailure};
 use rumormill_core::plan::templates::{FAULTS_STOPPED, KILL_COMMANDS, RECOVERY_IS_DUE};
 use rumormill_core::secrets::Masks;
@@ -80,6 +80,8 @@ pub(crate) enum Action {
     DemandRecovery,
     EndFaults(FaultsEnded),
     SetFrozen(bool),
+    ResetConnections,
+    ForgetConnections,
     /// Lets the programs go on that have asked for a time without faults.
     GrantQuiet,
 }
@@ -92,6 +94,8 @@ impl Action {
             _ if text == RECOVERY_IS_DUE => Some(Ok(Self::DemandRecovery)),
             _ if let Some(ended) = FaultsEnded::parse(text) => Some(Ok(Self::EndFaults(ended))),
             _ if text == FREEZE || text == THAW => Some(Ok(Self::SetFrozen(text == FREEZE))),
+            _ if text == RESET_CONNECTIONS => Some(Ok(Self::ResetConnections)),
+            _ if text == FORGET_CONNECTIONS => Some(Ok(Self::ForgetConnections)),
             _ if text == FAULTS_STOPPED => Some(Ok(Self::GrantQuiet)),
             _ if let Some(command) = HostCommand::parse(text) => Self::job_of(command).map(Self::Run).map(Ok),
             ("signal", name) => {

@@ -53,7 +53,7 @@ impl Template {
                 break *fork;
             }
             let time = kernel.deadline().filter(|time| *time < TIME_MAX).ok_or("it ends or waits")?;
-            kernel.set_clocks(Clocks { monotonic: time, realtime: time });
+            kernel.set_clocks(Clocks::at(time));
         };
         let heritage = kernel.heritage(fork).map_err(|what| format!("it has {what}"))?;
         let image = processes.real().freeze(usize::MAX)?;

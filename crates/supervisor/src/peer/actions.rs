@@ -54,6 +54,9 @@ impl Supervised {
     }
 
     pub(super) fn act(&mut self, cx: &mut Context<'_, Self>, action: Action) {
+        if matches!(action, Action::Run(_) | Action::Signal(_)) {
+            crate::lock(&cx.config.traffic).has_had_action = true;
+        }
         let cause = match action {
             Action::DemandRecovery => return self.tell_roles(|role, host| role.on_recovery_due(host, cx)),
             Action::EndFaults(ended) => {
@@ -65,6 +68,8 @@ impl Supervised {
                 self.is_frozen = is_frozen;
                 Cause::SetFrozen(is_frozen)
             }
+            Action::ResetConnections => Cause::Input(Input::ResetConnections),
+            Action::ForgetConnections => Cause::Input(Input::ForgetConnections),
             Action::GrantQuiet => Cause::Input(Input::Unpark),
             _ if self.fate.is_stopping || !self.startup.has_started_command() => {
                 return cx.note("this host is not running, and ignores the request");

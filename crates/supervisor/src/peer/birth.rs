@@ -31,7 +31,15 @@ impl Supervised {
         if has_sdk(cx) {
             self.declare_checks(cx);
         }
+        let had_moved = cx.config.has_moved(self.number);
         let birth = Birth { order, ..self.birth(cx) };
+        if cx.config.has_moved(self.number) != had_moved {
+            cx.note(format_args!(
+                "{} has the new address {}",
+                birth.host.name,
+                birth.host.addresses.of(self.number, false)
+            ));
+        }
         self.tell_roles(|role, host| role.on_boot(host, cx));
         if !self.roles.iter().any(|role| role.has_own_target()) && !self.is_awaited() {
             cx.done();
@@ -62,7 +70,9 @@ impl Supervised {
         let mut boot = self.driver.boot(cx, power_cut_seed.unwrap_or(0), rng);
         // Its random numbers say all that the timing means to a machine.
         boot.situation.timing = Timing::default();
-        if power_cut_seed.is_none() {
+        boot.situation.clock_setback = 0;
+        boot.situation.is_disturbed = false;
+        if cx.config.deployment.traits_of(self.number).keeps_files || cx.config.intact_host == Some(self.number) {
             boot.situation.ending = Ending::Kill;
         }
         // Only shared volumes need it, and other hosts would miss the cache for nothing.
@@ -89,6 +99,12 @@ impl Supervised {
             remains = Default::default();
         }
         let mut host = self.spec(cx.config).under(cx.situation().behaviours());
+        if std::mem::take(&mut boot.situation.has_moved) && cx.config.deployment.may_move(self.number) {
+            cx.config.deployment.move_to_spare(&mut host).unwrap_or_else(|why| self.refuse(cx.config, why));
+            self.set_has_moved(cx.config, true);
+        } else {
+            self.set_has_moved(cx.config, false);
+        }
         host.policy.defers_errors = cx.config.deployment.is_plain() && self.is_always_watched(cx) && !host.is_client;
         if let Some(words) = cx.planned_command() {
             host.set_command(self.resolve(cx.config, &words));

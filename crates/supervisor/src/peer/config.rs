@@ -10,6 +10,7 @@ use rumormill_core::secrets::Masks;
 use super::endpoints::Endpoint;
 use super::inspect::Watch;
 use super::startup::Progress;
+use super::traffic::Traffic;
 use crate::deployment::workload::Mix;
 use crate::deployment::{Deployment, HostSpec};
 use crate::reuse::lives::Lives;
@@ -30,6 +31,9 @@ pub struct Config {
     /// The monotonic time up to which each host's first start has come.
     pub(super) first_starts: Mutex<Vec<u64>>,
     pub(super) endpoints: Mutex<Vec<Endpoint>>,
+    pub(super) traffic: Mutex<Traffic>,
+    /// The host whose files no power cut harms in this run: see [`INTACT_FILES`](rumormill_core::plan::INTACT_FILES).
+    pub(crate) intact_host: Option<u32>,
     pub(crate) volumes: Mutex<crate::roles::container::VolumeLog>,
     pub(crate) tests: Mutex<crate::roles::self_tested::commands::RunningTests>,
     /// Whether each service is ill.
@@ -75,6 +79,8 @@ impl Config {
             hosts,
             lives,
             progress,
+            traffic: Mutex::default(),
+            intact_host: None,
             volumes: Mutex::default(),
             tests: Mutex::default(),
             watch: None,
@@ -94,6 +100,10 @@ impl Config {
 
     pub(crate) fn masks(&self) -> &Masks {
         self.deployment.masks()
+    }
+
+    pub(super) fn name_of(&self, number: u32) -> &str {
+        &self.hosts[number as usize - 1].name
     }
 
     pub(crate) fn are_all_ready(&self) -> bool {

@@ -14,7 +14,7 @@ use crate::machine::job::{Job, JobEnd, Purpose};
 
 impl Supervised {
     /// Ends the search, without blaming the program.
-    pub(crate) fn refuse(&self, config: &Config, refusal: impl Into<Refusal>) -> ! {
+    pub fn refuse(&self, config: &Config, refusal: impl Into<Refusal>) -> ! {
         Complaint::Refused(refusal.into())
             .reworded(|why| format!("{} {}", self.name(config), config.masks().mask(why)))
             .raise()

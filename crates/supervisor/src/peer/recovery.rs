@@ -25,7 +25,7 @@ pub(super) struct Alarm {
 
 impl Supervised {
     /// Gives the roles a turn at this time at the latest. They must ask again in each turn.
-    pub(crate) fn wake_at(&mut self, cx: &mut Cx<'_>, time: Instant) {
+    pub fn wake_at(&mut self, cx: &mut Cx<'_>, time: Instant) {
         let time = time.max(cx.monotonic() + SLEEP_MIN);
         if self.alarm.time.is_none_or(|set| time < set) {
             self.alarm = Alarm { time: Some(time), number: self.alarm.number + 1 };

@@ -1,5 +1,6 @@
 //! What precedes a host's service: it waits for other hosts, runs its set-up, starts its command, and gets ready.
 
+use rumormill_core::behaviour::Behaviour;
 use rumormill_core::facts::fault_points::LATE_START;
 use rumormill_core::facts::health::HEALTH;
 use rumormill_core::trace::READY;
@@ -44,7 +45,7 @@ enum Phase {
     Starting,
     #[default]
     Ready,
-    /// It has [finished](Progress::Finished), or its command runs only as tests.
+    /// It has [finished](Progress::Finished), or it has no command of its own to start.
     Idle,
 }
 
@@ -69,6 +70,8 @@ pub(super) struct Startup {
     has_shown: bool,
     /// When the running probe is killed.
     probe_deadline: Option<Instant>,
+    /// How many probes have failed since the `start_period` of its health check.
+    failed_probes: u32,
     /// How many commands of `post_start` have started, and how many have ended.
     started_hooks: usize,
     ended_hooks: usize,
@@ -86,7 +89,8 @@ impl Supervised {
     }
 
     /// Whether the plan is still waiting for it.
-    pub(crate) fn is_awaited(&self) -> bool {
+    #[must_use]
+    pub fn is_awaited(&self) -> bool {
         self.startup.is_awaited
     }
 
@@ -107,10 +111,10 @@ impl Supervised {
 
     pub(super) fn begin_startup(&mut self, cx: &mut Context<'_, Self>) {
         let is_first = cx.situation().incarnation == 0 && cx.monotonic() == Instant::ZERO;
-        if self.has_finished(cx.config) || !is_first && cx.config.deployment.declared(self.number).only_runs_tests() {
+        let is_awaited = is_first && cx.config.deployment.has_readiness();
+        if self.has_finished(cx.config) || !is_awaited && !cx.config.deployment.declared(self.number).starts_command() {
             return self.startup.phase = Phase::Idle;
         }
-        let is_awaited = is_first && cx.config.deployment.has_readiness();
         let phase = if is_awaited || self.needs_setup(cx) { Phase::Waiting } else { Phase::Ready };
         self.startup = Startup { phase, is_awaited, next_look: Some(Instant::ZERO), ..Startup::default() };
         self.set_progress(cx.config, if is_awaited { Progress::Waiting } else { Progress::Ready });
@@ -164,7 +168,9 @@ impl Supervised {
     /// Says why the host is not ready yet.
     fn report_obstacle(&self, cx: &mut Context<'_, Self>, obstacle: std::fmt::Arguments<'_>) {
         if self.startup.is_awaited {
-            cx.publish(READY, 0, format_args!("{} {obstacle}", self.name(cx.config)));
+            let apart = cx.config.deployment.unreachable_from(self.number).join(", ");
+            let remark = if apart.is_empty() { "" } else { ", and shares no network with " };
+            cx.publish(READY, 0, format_args!("{} {obstacle}{remark}{apart}", self.name(cx.config)));
         }
     }
 
@@ -198,7 +204,7 @@ impl Supervised {
                 self.startup.phase = Phase::Durable;
                 return Some(Cause::EndSetup);
             }
-            (Phase::Waiting, _) if cx.config.deployment.declared(self.number).only_runs_tests() => {
+            (Phase::Waiting, _) if !cx.config.deployment.declared(self.number).starts_command() => {
                 self.become_ready(cx);
                 self.startup.phase = Phase::Idle;
             }
@@ -329,6 +335,9 @@ impl Supervised {
     /// Ends the search for a host that fails before it was ever ready. No fault or call has happened yet, so the
     /// experiment is more likely to be wrong than the server. But if it got ready in the trial, it fails the run.
     pub(super) fn refuse_unready(&mut self, cx: &mut Context<'_, Self>, why: &str) {
+        if cx.config.deployment.declared(self.number).is_optional && self.startup.is_awaited {
+            return self.go_on_without(cx, why);
+        }
         if self.start_deadline(cx).is_some() {
             let why = format!("never gets ready if the services start in this order: it {why}");
             return self.never_recover(cx, HEALTH, &why);
@@ -341,6 +350,13 @@ impl Supervised {
             None => format!("`rumormill debug FILE.star {name} --strace` shows what it tried"),
         };
         self.refuse_soon(cx, &format!("never got ready: it {why}. {advice}"));
+    }
+
+    /// Lets the others start although this one has not got ready, as Compose does for `required: false`.
+    fn go_on_without(&mut self, cx: &mut Context<'_, Self>, why: &str) {
+        cx.note(format_args!("{} {why}, but no service requires it", self.name(cx.config)));
+        self.is_left_out = true;
+        self.become_ready(cx);
     }
 
     pub(super) fn end_setup(&mut self, cx: &mut Context<'_, Self>, job: &Job, end: &JobEnd) {
@@ -367,7 +383,24 @@ impl Supervised {
             JobEnd::NotStarted(_) => {
                 self.refuse(cx.config, format!("cannot get ready: {} {end}", job.shown(cx.config.masks())))
             }
+            _ if self.turns_unhealthy(cx) => {
+                let why = "turns unhealthy, at which `docker compose up` stops waiting; its health check needs more \
+                           `retries` or a `start_period`";
+                self.refuse_unready(cx, why);
+            }
             _ => self.look_later(cx),
         }
+    }
+
+    /// Counts a failed probe. Returns whether that makes the host unhealthy while a service waits for its health.
+    fn turns_unhealthy(&mut self, cx: &Context<'_, Self>) -> bool {
+        let Some(probing) = self.spec(cx.config).probing else { return false };
+        if cx.monotonic() - self.started_at >= probing.start_period {
+            self.startup.failed_probes += 1;
+        }
+        self.startup.failed_probes >= probing.retries
+            && cx.config.deployment.declared(self.number).is_awaited_healthy
+            && self.has_docker_start(cx)
+            && cx.situation().has(Behaviour::UnhealthyEndsWaits)
     }
 }

@@ -59,7 +59,8 @@ impl Supervised {
             let updates = self.roles.iter().find_map(|role| role.missed_updates(config)).unwrap_or_default();
             let is_in_first_start = self.is_in_first_start(cx);
             let mut outcome = self.outcome_of(cx, Activation { clocks, cause, watched, is_shared, updates });
-            self.route(config, &mut outcome);
+            self.update_ports(config, &mut outcome);
+            self.route(cx, &mut outcome.effects.packets);
             if is_in_first_start {
                 self.extend_first_start(cx, &outcome);
             }
@@ -131,13 +132,14 @@ impl Supervised {
         let answer = |question: &Question| match question {
             Question::FaultPoint(name) => cx.fault_point(name).then_some(Strike::Fail),
             Question::Site(site) => cx.visit_site(site),
-            Question::Absence(host) => cx.config.is_absent(*host).then_some(Strike::Fail),
+            Question::Host(query) if self.answer(cx.config, *query) => Some(Strike::Fail),
+            Question::Host(_) => None,
         };
         let outcome = lock(&cx.config.lives).activate(self.number, activation, &answer);
         outcome.unwrap_or_else(|why| self.refuse(cx.config, why))
     }
 
-    fn read_lines(&mut self, cx: &mut Context<'_, Self>, lines: Vec<(u8, String)>) {
+    pub(super) fn read_lines(&mut self, cx: &mut Context<'_, Self>, lines: Vec<(u8, String)>) {
         let mut log = Log::default();
         for (stream, line) in lines {
             if self.read_line(cx, stream, &line) {

@@ -1,6 +1,7 @@
 //! Says where a host's activation departs from an earlier one with the same inputs.
 
 use rumormill_kernel::linux::{Call, Step};
+use rumormill_kernel::net::HostQuery;
 
 use super::memo::Entry;
 use crate::machine::activation::Question;
@@ -31,7 +32,9 @@ fn name_of(mark: Option<&Mark>) -> String {
 fn place_of(entry: &Entry) -> String {
     match entry {
         Entry::Asks(Question::Site(site)) => format!("the site \"{site}\""),
-        Entry::Asks(Question::Absence(host)) => format!("a query for the name of host {host}"),
+        Entry::Asks(Question::Host(HostQuery::IsAbsent(host) | HostQuery::HasMoved(host))) => {
+            format!("a query for the name of host {host}")
+        }
         Entry::Asks(Question::FaultPoint(name)) => format!("the fault point {name:?}"),
         Entry::Ends { marks, .. } => format!("rest after {}", name_of(marks.last())),
     }

@@ -93,9 +93,6 @@ impl Client {
                 }
                 None => return wrong("completes no operation in flight"),
             },
-            (Some("mistake"), _) if cx.config.deployment.has_requests() => {
-                return Err(format!("cannot go on: {}", report["value"].as_str().unwrap_or_default()));
-            }
             _ => return wrong("needs a number \"id\", and a \"type\" that is invoke, ok, fail or info"),
         }
         Ok(true)
@@ -116,19 +113,11 @@ impl Role for Client {
         host.report_status(cx, CLIENT);
     }
 
-    fn on_call(&mut self, host: &mut Supervised, cx: &mut Cx<'_>, id: u64, call: &Value) -> Option<Next> {
+    fn on_call(&mut self, _: &mut Supervised, cx: &mut Cx<'_>, id: u64, call: &Value) -> Option<Next> {
         if !self.has_started || cx.config.deployment.has_templates() {
             return None;
         }
-        let mut call = call.clone();
-        // Our own HTTP client waits for what is acknowledged, but only while the faults are known to be over.
-        if let Some(calm) = host.calm.as_ref().filter(|_| cx.config.deployment.has_requests()) {
-            call["within"] = (calm.end - calm.start - cx.config.deployment.start_allowance()).as_secs_f64().into();
-        }
-        if let Some(mentions) = cx.config.deployment.mentions() {
-            call["mentions"] = serde_json::json!(mentions);
-        }
-        let line = self.call(id, call);
+        let line = self.call(id, call.clone());
         self.input += &line;
         Some(Next::Resume)
     }

@@ -137,7 +137,11 @@ impl Tester {
     fn fail(&mut self, host: &mut Supervised, cx: &mut Cx<'_>, when: &str) {
         self.stage = Stage::Over;
         host.tail = Tail::default();
-        host.never_recover(cx, note_of(host, cx), &format!("has tests that {when}: {}", self.complaint));
+        let why = match host.diagnosis(cx) {
+            Some(diagnosis) => format!("has tests that {when}. {diagnosis}.\n{}", self.complaint),
+            None => format!("has tests that {when}: {}", self.complaint),
+        };
+        host.never_recover(cx, note_of(host, cx), &why);
     }
 }
 

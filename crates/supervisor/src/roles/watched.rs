@@ -182,16 +182,23 @@ impl Watched {
             _ if self.relapses > 1 => format!("{after}, its process runs, but again and again it {state}"),
             _ => format!("{after}, its process runs, but it {state}"),
         };
-        if let Some(check) = self.check.as_ref().filter(|_| ailment != Ailment::Exited && !is_in_loop) {
+        let diagnosis = host.diagnosis(cx);
+        if let Some(diagnosis) = &diagnosis {
+            why += &format!(". {diagnosis}");
+        }
+        if let Some(check) = &self.check
+            && ailment != Ailment::Exited
+            && !is_in_loop
+        {
+            why += &format!(".\n{}", check.complaint);
             let line = match cx.config.deployment.declared(host.number).from_compose {
                 true => "x-rumormill: {role_check: true}",
                 false => "role_check = True",
             };
-            why += &format!(
-                ".\n{}.\nIf that check asks for a role, such as being the primary, add `{line}` to {}",
-                check.complaint,
-                host.name(cx.config)
-            );
+            if diagnosis.is_none() {
+                let name = host.name(cx.config);
+                why += &format!(".\nIf that check asks for a role, such as being the primary, add `{line}` to {name}");
+            }
         }
         host.never_recover(cx, HEALTH, &format!("never recovers: {why}"));
     }

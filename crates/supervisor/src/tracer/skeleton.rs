@@ -16,6 +16,16 @@ use rustix::fs::{MemfdFlags, memfd_create};
 use super::Tracees;
 use super::memory::{self, PAGE_BYTES};
 
+/// Creates a file in memory that may be executed, also if the sysctl `vm.memfd_noexec` is 1.
+pub(super) fn executable_file(name: &str) -> io::Result<File> {
+    let file = match memfd_create(name, MemfdFlags::CLOEXEC | MemfdFlags::EXEC) {
+        // Linux knows neither the flag nor the sysctl before 6.3.
+        Err(rustix::io::Errno::INVAL) => memfd_create(name, MemfdFlags::CLOEXEC),
+        result => result,
+    };
+    Ok(file?.into())
+}
+
 fn write(layout: &Layout, loader: &[u8]) -> io::Result<File> {
     let loader = [loader, b"\0"].concat();
     let mut segments = layout.segments.clone();
@@ -23,7 +33,7 @@ fn write(layout: &Layout, loader: &[u8]) -> io::Result<File> {
         segment.offset = layout.size;
         segment.file_bytes = loader.len() as u64;
     }
-    let file = File::from(memfd_create("skeleton", MemfdFlags::CLOEXEC)?);
+    let file = executable_file("skeleton")?;
     file.write_all_at(bytes_of(&layout.header), 0)?;
     file.write_all_at(cast_slice(&segments), layout.header.segments_offset)?;
     file.write_all_at(&loader, layout.size)?;

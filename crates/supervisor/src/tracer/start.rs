@@ -75,6 +75,12 @@ impl Tracees {
 /// # Errors
 /// When this machine does not allow that. The text follows a program's name, and says what to do.
 pub fn try_tracing() -> Result<(), String> {
+    if let Err(error) = super::skeleton::executable_file("probe") {
+        return Err(format!(
+            "cannot start from an image, because this machine allows no executable files in memory ({error}). Set the \
+             sysctl vm.memfd_noexec to 0 or 1"
+        ));
+    }
     // A supervisor changes the settings of its thread.
     let supervisor = std::thread::spawn(|| {
         let tools = super::Tools::new(Default::default(), Default::default(), Default::default());

@@ -45,7 +45,9 @@ pub fn create(cx: &mut Context<'_>, is_v6: bool, style: i32, protocol: i32) -> R
     let is_stream = style == SOCK_STREAM;
     let id = cx.kernel.network.socket(is_v6, is_stream);
     let is_like_linux = cx.kernel.has(Behaviour::LinuxTcp);
+    let controls_congestion = cx.kernel.has(Behaviour::CongestionControl);
     let tuning = cx.kernel.network.tuning(id)?;
+    tuning.controls_congestion = controls_congestion;
     tuning.delays_small_segments = is_like_linux;
     tuning.has_quick_acks = is_like_linux;
     tuning.grows_send_buffer = is_like_linux;

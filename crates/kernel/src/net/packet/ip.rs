@@ -21,8 +21,8 @@ impl Packet {
             Body::Icmp { marks, .. } => (None, marks),
             _ => (None, Marks::USUAL),
         };
-        let source = address_of(from, self.is_v6);
-        let destination = group.unwrap_or(address_of(to, self.is_v6));
+        let source = address_of(from, self.is_v6());
+        let destination = group.unwrap_or(address_of(to, self.is_v6()));
         let ip = ip_header(source, destination, marks)?;
         let mut bytes = Vec::new();
         let written = match &self.body {
@@ -32,7 +32,7 @@ impl Packet {
             Body::Segment(segment) => ip.tcp_header(self.tcp_header(segment)?).write_to_vec(&mut bytes, &segment.data),
             Body::Icmp { data, .. } => {
                 let (&[kind, code, _, _, ref rest @ ..], payload) = data.split_first_chunk::<8>()?;
-                match self.is_v6 {
+                match self.is_v6() {
                     true => ip.icmpv6_raw(kind, code, *rest).write_to_vec(&mut bytes, payload),
                     false => ip.icmpv4_raw(kind, code, *rest).write_to_vec(&mut bytes, payload),
                 }
@@ -42,7 +42,7 @@ impl Packet {
                 let rejected = ip_header(destination, source, marks)?.udp(self.destination_port, self.source_port);
                 let mut quote = Vec::new();
                 rejected.write_to_vec(&mut quote, &[]).ok()?;
-                if self.is_v6 {
+                if self.is_v6() {
                     let kind = Icmpv6Type::DestinationUnreachable(icmpv6::DestUnreachableCode::Port);
                     ip.icmpv6(kind).write_to_vec(&mut bytes, &quote)
                 } else {
@@ -62,7 +62,7 @@ impl Packet {
         let sequence = match segment.flag {
             Flag::Syn | Flag::SynAck => initial,
             Flag::Probe => number_of(segment.sequence).wrapping_sub(1),
-            Flag::Ack | Flag::Fin | Flag::Reset => number_of(segment.sequence),
+            Flag::Ack | Flag::Fin | Flag::Reset | Flag::Unreachable => number_of(segment.sequence),
         };
         let window_unit = if is_syn { 1 } else { 1 << WINDOW_SHIFT };
         let window = segment.window_end.saturating_sub(segment.acknowledged).div_ceil(window_unit);
@@ -70,7 +70,7 @@ impl Packet {
         let mut header = TcpHeader::new(self.source_port, self.destination_port, sequence, window);
         header.syn = is_syn;
         header.fin = segment.flag == Flag::Fin;
-        header.rst = segment.flag == Flag::Reset;
+        header.rst = matches!(segment.flag, Flag::Reset | Flag::Unreachable);
         header.psh = !segment.data.is_empty();
         header.ack = segment.flag != Flag::Syn;
         if header.ack {

@@ -51,7 +51,7 @@ pub enum Family {
 }
 
 /// Each move with the kind of fault that a nemesis needs for it, and its weight.
-pub(super) const MOVES: [(Move, Option<FaultKind>, u32); 27] = [
+pub(super) const MOVES: [(Move, Option<FaultKind>, u32); 30] = [
     (Move::Inject(Action::Reboot), Some(FaultKind::Crash), 10),
     (Move::Inject(Action::Crash), Some(FaultKind::Crash), 3),
     (Move::Inject(Action::Kill), Some(FaultKind::Kill), 2),
@@ -79,6 +79,9 @@ pub(super) const MOVES: [(Move, Option<FaultKind>, u32); 27] = [
     (Move::Strike(Tactic::FailedSync), None, 10),
     (Move::Strike(Tactic::FullDisk), None, 4),
     (Move::Strike(Tactic::Damage), None, 20),
+    (Move::Inject(Action::Reset), Some(FaultKind::Reset), 16),
+    (Move::Inject(Action::Forget), Some(FaultKind::Forget), 16),
+    (Move::Inject(Action::Recreate), Some(FaultKind::Recreate), 16),
 ];
 
 /// The numbers of calls of [`Move::Calls`], with their weights.
@@ -113,7 +116,7 @@ impl Move {
         use Tactic::{Damage, FailedSync};
         matches!(
             self,
-            Self::Inject(Action::Reboot)
+            Self::Inject(Action::Reboot | Action::Reset | Action::Forget | Action::Recreate)
                 | Self::Calls
                 | Self::Resolve
                 | Self::Request

@@ -59,7 +59,11 @@ impl ActiveNemesis {
                 }
                 return;
             }
-            Action::Pause | Action::Clock if !is_running_victim => return,
+            Action::Pause | Action::Clock | Action::Reset | Action::Forget if !is_running_victim => return,
+            Action::Reset => (Fault::ResetConnections { peers }, None),
+            Action::Forget => (Fault::ForgetConnections { peers }, None),
+            Action::Recreate if !self.may_take_down(target, run_view) => return,
+            Action::Recreate => (Fault::Recreate { peers }, None),
             Action::Pause => (Fault::Pause { peers: peers.clone() }, Some(Fault::Resume { peers })),
             Action::Clock => {
                 let offset_ns = nanos(length) as i64 * pick(&mut self.rng, [-1, 1]);
@@ -118,8 +122,7 @@ impl ActiveNemesis {
         run_view: &dyn RunView,
         out: &mut Decided,
     ) {
-        let is_running = run_view.is_up(peer) && run_view.stopping(&mut [peer].into_iter()) == 0;
-        if !self.is_victim(peer) || !is_running || self.down.contains(&peer) || self.is_at_down_max(run_view) {
+        if !self.may_take_down(peer, run_view) {
             return;
         }
         // Only a minority of the victims may stay down for good.
@@ -141,6 +144,11 @@ impl ActiveNemesis {
         let is_lost = self.may_lose_disk.binary_search(&peer).is_ok() && self.rng.chance(odds::LOST_DISK);
         let disk = if is_lost { DiskFate::Lost } else { DiskFate::Kept };
         self.recoveries.push((end, Fault::Restart { peers: one(peer), disk }));
+    }
+
+    fn may_take_down(&self, peer: u32, run_view: &dyn RunView) -> bool {
+        let is_running = run_view.is_up(peer) && run_view.stopping(&mut [peer].into_iter()) == 0;
+        self.is_victim(peer) && is_running && !self.down.contains(&peer) && !self.is_at_down_max(run_view)
     }
 
     fn is_victim(&self, peer: u32) -> bool {

@@ -1,5 +1,6 @@
-//! Which containers share a network, as with Compose's `network_mode`.
+//! Which containers share their addresses, as with Compose's `network_mode`, and which reach each other.
 
+use crate::Deployment;
 use crate::deployment::declared::Declared;
 
 /// The values of `network_of` that name no host.
@@ -15,6 +16,31 @@ impl Declared {
     /// Whether its names resolve only while it runs. Docker's machine is always there.
     pub fn has_transient_names(&self) -> bool {
         self.from_compose && self.network_of.as_deref() != Some(OF_MACHINE)
+    }
+}
+
+impl Deployment {
+    /// Whether two hosts have a network in common.
+    pub(crate) fn are_connected(&self, one: u32, other: u32) -> bool {
+        let [ours, theirs] = [one, other].map(|number| self.networks_of(number));
+        ours.is_empty() || theirs.is_empty() || ours.iter().any(|network| theirs.contains(network))
+    }
+
+    /// Returns the names of the hosts with which one has no network in common.
+    pub(crate) fn unreachable_from(&self, number: u32) -> Vec<&str> {
+        let apart = (1..).zip(&self.declared).filter(|(other, _)| !self.are_connected(number, *other));
+        apart.map(|(_, host)| host.name.as_str()).collect()
+    }
+
+    fn networks_of(&self, number: u32) -> &[String] {
+        &self.declared(self.declared(number).network_owner.unwrap_or(number)).networks
+    }
+
+    /// Whether a host gets another address when it is recreated. One that shares its address would strand the others.
+    pub(crate) fn may_move(&self, number: u32) -> bool {
+        let host = self.declared(number);
+        let is_shared = host.network_of.is_some() || self.declared.iter().any(|it| it.network_owner == Some(number));
+        host.from_compose && host.address.is_none() && !host.keeps_address && !is_shared
     }
 }
 

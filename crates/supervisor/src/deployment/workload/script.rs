@@ -71,7 +71,7 @@ impl Script {
     fn next_line(&mut self, mut cause: Cause) -> Result<String, String> {
         let end = self.now + ANSWER_TIME_MAX;
         loop {
-            let clocks = Clocks { monotonic: self.now, realtime: self.now };
+            let clocks = Clocks::at(self.now);
             let Outcome { lines, effects, failure, .. } =
                 self.lives.activate(HOST, Activation::new(clocks, cause), &|_| None).map_err(Refusal::into_why)?;
             for (stream, line) in lines.into_iter().filter(|(_, line)| !line.is_empty()) {

@@ -1,1 +1,0 @@
-../../../python/rumormill/_http_client.py
