@@ -55,7 +55,6 @@ pub struct Cell {
     /// If the service recovers or restarts: the time from the fault's end until it works for good.
     pub seconds: Option<f64>,
     /// In the column of the HTTP requests: how many first attempts have failed, and how many there were.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requests: Option<[u64; 2]>,
 }
 

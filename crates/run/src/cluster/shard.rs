@@ -376,3 +376,11 @@ impl From<StoredRun> for RunOfSweep {
         Self { point: run.point, seed: run.seed, outcome: run.outcome, error: run.error, measures }
     }
 }
+
+/// postcard cannot read a struct that leaves out a field.
+#[test]
+fn a_cell_of_the_table_survives_its_encoding() {
+    let cell = rumormill_search::Cell::default();
+    let bytes = postcard::to_vec(&cell).unwrap();
+    assert_eq!(postcard::from_bytes::<rumormill_search::Cell>(&bytes).unwrap(), cell);
+}
