@@ -2,6 +2,7 @@
 
 pub mod code;
 mod events;
+mod grace;
 pub mod liveness;
 pub mod variation;
 
@@ -20,6 +21,7 @@ use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Value};
 
 use self::code::CodeGuidance;
+pub use self::grace::{with_grace, with_grace_to_repeat};
 use crate::engine::{CheckedEngine, Control};
 use crate::panics::catch;
 use crate::shard::activity::names_of;
@@ -534,24 +536,6 @@ pub fn advance_within(
         }
         slice = if run.events() - events < 10_000 { slice.saturating_mul(2) } else { Duration::from_millis(10) };
     }
-}
-
-/// Delays a cancellation by about 10,000 events, so that a short run still finishes.
-pub fn with_grace(is_cancelled: &dyn Fn() -> bool) -> impl Fn() -> bool {
-    delayed(is_cancelled, GRACE_POLLS)
-}
-
-/// The same for a run that has been simulated before. Hosts repeat it from their cache, so a longer one can finish.
-pub fn with_grace_to_repeat<'a>(subject: &Subject, is_cancelled: &'a dyn Fn() -> bool) -> impl Fn() -> bool + use<'a> {
-    delayed(is_cancelled, if subject.reuses_work() { 20 * GRACE_POLLS } else { GRACE_POLLS })
-}
-
-/// A run asks whether it is cancelled about once in a hundred events.
-const GRACE_POLLS: u32 = 100;
-
-fn delayed(is_cancelled: &dyn Fn() -> bool, polls_max: u32) -> impl Fn() -> bool {
-    let polls = std::cell::Cell::new(0);
-    move || is_cancelled() && polls.replace(polls.get() + 1) > polls_max
 }
 
 /// Turns a panic outside of the handlers and properties, such as in a codec, into an error.
