@@ -17,19 +17,17 @@ fn services_become_hosts_in_the_files_order() {
         "is_server": true, "extra_hosts": {"one": "10.0.0.1", "two": "::1"},
         "after": ["db"], "after_start": ["worker-1", "worker-2"], "after_exit": ["migrate"],
         "aliases": ["web.shop_default", "shop-web-1", "shop_web_1"], "init": true,
-        "notes": [
-            "compose.yaml:29,32,35: the separation of networks is ignored",
-            "compose.yaml:39: debug is in no active profile, and starts only with --profile debug",
-        ],
+        "networks": ["shop_default"], "unset": ["UNSET"],
+        "notes": ["compose.yaml:39: debug is in no active profile, and starts only with --profile debug"],
     });
     let db = json!({
         "name": "db", "image": "db", "from_compose": true,
-        "init": true, "hostname": "primary", "address": "10.1.0.2",
+        "init": true, "hostname": "primary", "address": "10.1.0.2", "networks": ["shop_back"],
         "aliases": ["pg", "store", "db.shop_back", "pg.shop_back", "store.shop_back", "primary.shop_back", "sql"],
         "ready": {"command": ["/bin/sh", "-c", "ping || exit 1"], "interval": 90.0, "timeout": 0.5},
     });
     let migrate = json!({
-        "name": "migrate", "from_compose": true, "ready": false,
+        "name": "migrate", "from_compose": true, "ready": false, "networks": ["shop_default"],
         "image": "shop-migrate", "other_images": ["shop_migrate"], "is_built": true,
         "aliases": ["migrate.shop_default", "shop-migrate-1", "shop_migrate_1"],
     });
@@ -37,7 +35,7 @@ fn services_become_hosts_in_the_files_order() {
         json!({
             "name": format!("worker-{number}"), "image": "app", "from_compose": true,
             "aliases": ["worker.shop_default", "worker", format!("shop-worker-{number}"), format!("shop_worker_{number}")],
-            "after_start": ["db"], "restart": "on-failure",
+            "after_start": ["db"], "restart": "on-failure", "networks": ["shop_default"],
         })
     };
     assert_eq!(load(SHOP).unwrap(), [web, db, migrate, worker(1), worker(2)]);
