@@ -115,14 +115,15 @@ fn a_partition_stalls_a_connection_until_it_heals_or_times_out() {
         cluster.client("client", async || {
             let (start, mut stream) = (Instant::now(), TcpStream::connect("echo:7").await?);
             sleep(ms(200)).await;
-            // The retransmissions are 0.3, 0.9, 2.1 and 4.5 s after the first attempt.
-            assert_eq!((ping(&mut stream).await?, start.elapsed().as_millis() / 100), (1, 47));
+            // With a round trip of 20 ms, the retransmissions are 0.22, 0.66, 1.54 and 3.3 s after the first attempt.
+            assert_eq!((ping(&mut stream).await?, start.elapsed().as_millis() / 100), (1, 35));
             sleep(ms(2000)).await;
             let start = Instant::now();
             assert_eq!(TcpStream::connect("echo:7").await.unwrap_err().kind(), TimedOut);
             assert_about(start.elapsed(), 127_000);
             let start = Instant::now();
-            assert_eq!((ping(&mut stream).await.unwrap_err().kind(), start.elapsed().as_secs() / 60), (TimedOut, 16));
+            assert_eq!(ping(&mut stream).await.unwrap_err().kind(), TimedOut);
+            assert_eq!((start.elapsed().as_secs_f64() / 60.0).round() as u32, 16);
             Ok(())
         });
     });
