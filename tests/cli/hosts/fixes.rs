@@ -59,10 +59,10 @@ fn a_race_with_a_timer_shows_its_messages_and_outlasts_another_period() {
     rumormill(folder.path(), "verify failures --time-budget 10m").expect(0).expect_stdout(&["fixed"]);
 }
 
-/// Without the long stall, this failure has two short ones, and one neighbour in seven fails.
+/// The seeds are those of a failure that is found with shorter stalls.
 #[test]
 fn shrinking_lengthens_a_stall_until_the_race_needs_no_luck() {
     let folder = folder();
-    let screen = search_for_deadlock(folder.path(), "201..300");
+    let screen = search_for_deadlock(folder.path(), "101..200");
     assert!(screen.contains("shrunk to 1 fault") && screen.contains("stalls for 250 ms"), "{screen}");
 }
