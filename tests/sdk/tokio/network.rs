@@ -117,7 +117,7 @@ fn a_partition_stalls_a_connection_until_it_heals_or_times_out() {
             sleep(ms(200)).await;
             // With a round trip of 20 ms, the retransmissions are 0.22, 0.66, 1.54 and 3.3 s after the first attempt.
             assert_eq!((ping(&mut stream).await?, start.elapsed().as_millis() / 100), (1, 35));
-            sleep(ms(2000)).await;
+            sleep(ms(3000)).await;
             let start = Instant::now();
             assert_eq!(TcpStream::connect("echo:7").await.unwrap_err().kind(), TimedOut);
             assert_about(start.elapsed(), 127_000);
