@@ -47,7 +47,7 @@ async function all(lab) {
   await lab.darkPicture("table");
   await lab.click("only-failing");
   await holds("the filter keeps the failing rows", async () => {
-    return (await lab.page.locator("[data-fault]").count()) === 5;
+    return (await lab.page.locator("[data-fault]").count()) === 6;
   });
   await cellOfApi("kill db for 2s").click();
   await holds("a cell replays its row, and opens the log of its service", () =>
