@@ -47,7 +47,7 @@ impl Network {
     }
 }
 
-/// Removes the networks of all services unless they keep some two apart.
+/// Removes the networks of all services if every two services share one.
 pub(crate) fn drop_unless_separating(services: &mut [Service]) {
     let attached = Vec::from_iter(services.iter().map(|it| &it.host.networks).filter(|networks| !networks.is_empty()));
     for ours in &attached {
@@ -112,7 +112,7 @@ fn assign(
         return Err(written.error(format!("the replicas of {name} cannot share an address"), "remove ipv4_address"));
     }
     if service.host.address.replace(address).is_some_and(|earlier| earlier != address) {
-        context.notes.refuse(written, "it has two addresses", "keep one: a host has the same on all its networks");
+        context.notes.refuse(written, "it has two addresses", "keep one: a service has one address on all its networks");
     }
     match owners.insert(address, name.clone()) {
         Some(owner) if owner != *name => {

@@ -9,7 +9,7 @@ const FAULTS: [(TableFaultKind, &str); 7] = [
     (TableFaultKind::PowerOff, "power off: loses what it has not synced."),
     (TableFaultKind::LateStart, "late: by 10 s."),
     (TableFaultKind::Reset, "reset: its connections are reset."),
-    (TableFaultKind::Forget, "forget: a NAT forgets its connections, and resets whoever sends next."),
+    (TableFaultKind::Forget, "forget: a NAT forgets its connections, and resets the next sender."),
     (TableFaultKind::Recreate, "recreate: comes back at a new address."),
     (TableFaultKind::Rewind, "rewind: its wall clock is an hour behind."),
 ];

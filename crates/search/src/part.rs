@@ -92,7 +92,7 @@ impl Cause {
         Self::new(cause, location_of(report.symptom()), place_of(report.symptom()), seed)
     }
 
-    /// Like [`Cause::of`], unless a [third party](FailedRun::third_party) is to blame, whoever has shown the failure.
+    /// Like [`Cause::of`], but all failures that are blamed on one [pulled image](FailedRun::third_party) share a cause.
     pub(crate) fn with_blame(report: &Report, seed: u64, third_party: Option<&str>) -> Self {
         let Some(service) = third_party else { return Self::of(report, seed) };
         let mut place = Place::default();

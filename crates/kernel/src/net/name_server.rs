@@ -20,7 +20,7 @@ const QUERIES_MAX: usize = 1024;
 /// What a name server must learn of the host with some number, before it gives that host's address.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum HostQuery {
-    /// Whether it has no names for now.
+    /// Whether its names fail to resolve, because it is not running.
     IsAbsent(u32),
     /// Whether it is at its spare address.
     HasMoved(u32),

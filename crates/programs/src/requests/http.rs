@@ -24,7 +24,7 @@ pub(super) struct Encoded {
     call: Call<RecvResponse>,
 }
 
-/// Encodes a request. The error says why it is none.
+/// Encodes a request. The error says why it is invalid.
 pub(super) fn encode(request: Request<&str>) -> Result<Encoded, String> {
     let (mut head, body) = request.into_parts();
     let url = head.uri.clone();
