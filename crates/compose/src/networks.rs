@@ -112,7 +112,11 @@ fn assign(
         return Err(written.error(format!("the replicas of {name} cannot share an address"), "remove ipv4_address"));
     }
     if service.host.address.replace(address).is_some_and(|earlier| earlier != address) {
-        context.notes.refuse(written, "it has two addresses", "keep one: a service has one address on all its networks");
+        context.notes.refuse(
+            written,
+            "it has two addresses",
+            "keep one: a service has one address on all its networks",
+        );
     }
     match owners.insert(address, name.clone()) {
         Some(owner) if owner != *name => {
