@@ -59,7 +59,7 @@ class Workload:
         sys.path.insert(0, os.path.dirname(path))
         self.names = runpy.run_path(path, run_name="workload")
         self.draw = self.names.get("operation")
-        self.mix_seed: int | None = None
+        self.mix_key: tuple[int, bool] | None = None
         self.think_time: float | None = None
 
     def read_models(self) -> dict[str, str]:
@@ -89,22 +89,23 @@ class Workload:
         calls = [{"f": f, "value": value} for f, value in final_calls]
         return {"models": list(self.models.items()), "final_calls": calls, "checks": described}
 
-    def choose_mix(self, seed: int) -> float | None:
+    def choose_mix(self, seed: int, is_stress: bool = False) -> float | None:
         """Calls the file's `mix` for a run, and returns that run's think time."""
-        if seed != self.mix_seed:
-            self.mix_seed = None
+        if (seed, is_stress) != self.mix_key:
+            self.mix_key = None
             random.seed(seed)
             rumormill.checks._mix_seed = seed
+            rumormill.checks._is_stress = is_stress
             # What `operation` and `think_time` get as their last argument.
             self.mix = [self.names["mix"]()] if "mix" in self.names else []
             pause = self.names.get("think_time")
             pause = pause(*self.mix) if callable(pause) else pause
             if not (pause is None or (isinstance(pause, (int, float)) and 0 < pause <= THINK_TIME_MAX)):
                 raise Mistake(f"has the think_time {pause!r}; it must be above 0, and at most {THINK_TIME_MAX} seconds")
-            self.mix_seed, self.think_time = seed, pause
+            self.mix_key, self.think_time = (seed, is_stress), pause
         return self.think_time
 
-    def operation(self, mix_seed: int, seed: int, id: int) -> dict[str, object] | str:
+    def operation(self, mix_seed: int, seed: int, id: int, is_stress: bool = False) -> dict[str, object] | str:
         """Returns a call, or the name of the model that is to draw one."""
 
         def draw() -> Any:
@@ -112,7 +113,7 @@ class Workload:
             call = self.draw(id, *self.mix) if self.draw else None
             return random.choice(list(self.models)) if call is None and self.models else call
 
-        self.choose_mix(mix_seed)
+        self.choose_mix(mix_seed, is_stress)
         call = draw()
         if call != draw():
             raise Mistake("has an operation() that depends on more than its id and the functions of `random`")

@@ -33,8 +33,9 @@ _SPREAD = 2
 _OUTLIER_CHANCE = 0.03
 _LONGEST_QUOTE = 200
 
-# The seed of the current run's mix, which _workload.py sets.
+# The seed of the current run's mix, and whether that is a stress run. _workload.py sets both.
 _mix_seed = 0
+_is_stress = False
 
 
 class Call(Protocol):
@@ -61,11 +62,18 @@ class Call(Protocol):
 
 
 def some_of(weights: Mapping[str, float], always: Iterable[str] = ()) -> dict[str, float]:
-    """Draws a seed's operations: those in `always` and some of the others, each with a changed weight."""
+    """Draws a seed's operations: those in `always` and some of the others, each with a changed weight.
+
+    A stress run has only one or two of the others, and ignores the weights.
+    """
     required = set(always)
     if unknown := required - weights.keys():
         raise ValueError(f"{sorted(unknown)} have no weights")
     # A race needs several calls of one kind at once, so some seeds have few kinds.
+    if _is_stress:
+        others = [name for name in weights if name not in required and weights[name] > 0]
+        chosen = required.union(random.sample(others, min(len(others), random.choice([1, 2]))))
+        return {name: max(weights.values()) for name in weights if name in chosen}
     share = random.choice([0.2, 0.5, 0.5])
     names = [name for name in weights if name in required or random.random() < share]
     return {name: weights[name] * random.choice(_WEIGHT_FACTORS) for name in names or [one_of(weights)]}

@@ -136,3 +136,14 @@ def test_the_largest_request_fits_the_server(server, field, most_steps, most_byt
     for value in (call["value"] for seed in range(20) for call in calls(workload, seed, 50)):
         steps = value.get("count") or len(value.get(field, [None]))
         assert steps <= most_steps and steps * value.get("size", 0) < most_bytes, value
+
+
+def test_a_stress_run_has_the_required_operations_and_one_or_two_others(tmp_path):
+    mix = 'some_of({"a": 9, "b": 1, "c": 1, "d": 1, "e": 1, "never": 0}, always=["a"])'
+    text = f"from rumormill.checks import some_of\ndef mix(): return {mix}\ndef operation(id, mix): return 'f', mix\n"
+    (tmp_path / "kinds.py").write_text(text)
+    workload = load(tmp_path / "kinds.py")
+    mixes = [workload.operation(seed, 0, 0, is_stress=True)["value"] for seed in range(40)]
+    assert {len(mix) for mix in mixes} == {2, 3}
+    assert all("a" in mix and "never" not in mix and set(mix.values()) == {9} for mix in mixes)
+    assert max(len(workload.operation(seed, 0, 0)["value"]) for seed in range(40)) > 3

@@ -9,6 +9,7 @@ mod files;
 mod health;
 mod images;
 mod network;
+mod races;
 mod requests;
 mod secrets;
 mod table;

@@ -16,9 +16,13 @@ fn pages_in(path: PathBuf) -> Vec<PathBuf> {
     fs::read_dir(path).into_iter().flatten().flat_map(|entry| pages_in(entry.unwrap().path())).collect()
 }
 
-/// Extracts the arguments of each `rumormill` command in a code block, up to any comment, pipe or redirection.
 fn commands() -> Vec<Vec<String>> {
-    let pages = ["README.md", "docs", "systems", "examples"].into_iter().flat_map(|place| pages_in(root().join(place)));
+    commands_in(&["README.md", "docs", "systems", "examples"])
+}
+
+/// Extracts the arguments of each `rumormill` command in a code block, up to any comment, pipe or redirection.
+fn commands_in(places: &[&str]) -> Vec<Vec<String>> {
+    let pages = places.iter().flat_map(|place| pages_in(root().join(place)));
     let text: String = pages.map(|page| fs::read_to_string(page).unwrap().replace("\\\n", " ")).collect();
     let lines = text.lines().filter_map(|line| line.trim_start_matches("$ ").strip_prefix("rumormill "));
     let words =
@@ -82,11 +86,28 @@ fn shortened(words: &[String]) -> Vec<String> {
     words
 }
 
+/// Returns the commands of the manual, apart from the searches for mutants, which take long.
+fn quick_commands() -> Vec<Vec<String>> {
+    let mut commands = commands_in(&["README.md", "docs"]);
+    commands.retain(|words| !words.iter().any(|word| word == "--mutate"));
+    commands
+}
+
 #[test]
-fn documented_simulations_exit_with_expected_code() {
-    let commands: Vec<_> =
-        commands().into_iter().filter(|words| is_simulation(words) && !is_bug_search(words)).collect();
-    assert!(commands.len() > 20, "{commands:?}");
+fn documented_simulations_of_the_manual_exit_with_expected_code() {
+    assert_exit_codes(quick_commands(), 10);
+}
+
+#[test]
+fn documented_simulations_of_other_pages_exit_with_expected_code() {
+    let quick = quick_commands();
+    assert_exit_codes(commands().into_iter().filter(|words| !quick.contains(words)).collect(), 10);
+}
+
+/// Runs the simulations among these commands, of which there must be at least `least`.
+fn assert_exit_codes(mut commands: Vec<Vec<String>>, least: usize) {
+    commands.retain(|words| is_simulation(words) && !is_bug_search(words));
+    assert!(commands.len() >= least, "{commands:?}");
     let mut wrong = Vec::new();
     for words in commands {
         let output = run(folder().path(), shortened(&words));

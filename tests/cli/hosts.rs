@@ -9,6 +9,7 @@ mod mistakes;
 mod mutants;
 mod network;
 mod noise;
+mod stress;
 mod strikes;
 mod stuck;
 mod workloads;

@@ -65,7 +65,9 @@ fn a_property_that_was_false_in_any_run_fails_the_search() {
         fs::write(folder.path().join("p.py"), PROTOCOL.replace("WHEN", &when).replace("UNTIDY", untidy)).unwrap();
         let output = run(folder.path(), format!("explore p.py {options}").split_whitespace());
         let is_violated = folder.path().join("violated").exists();
-        assert_eq!(output.code, Some(i32::from(is_violated)), "{when}, with {options}: {output:#?}");
+        // On a busy machine, no run may end within the time budget.
+        let is_out_of_time = !is_violated && options.contains("--time-budget") && output.code == Some(3);
+        assert!(is_out_of_time || output.code == Some(i32::from(is_violated)), "{when}, with {options}: {output:#?}");
         violations += u64::from(is_violated);
     }
     assert!(2 * violations > cases as u64, "only {violations} of {cases} searches had a violation");

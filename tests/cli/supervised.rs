@@ -69,7 +69,8 @@ fn each_workload_passes_a_correct_node_and_fails_a_broken_one() {
     // `maelstrom::` runs all of them in real time.
     for (workload, anomaly) in workloads.into_iter().take(scaled(3, workloads.len())) {
         nodes(folder.path(), workload, &["python3", &node, workload]);
-        let found = run(folder.path(), ["explore", "t.star", "--json", "--seed=1", "--no-guidance"]).expect(0).json();
+        let found =
+            run(folder.path(), ["explore", "t.star", "--json", "--seeds=1..3", "--no-guidance"]).expect(0).json();
         assert!(found["checked"].as_array().unwrap().contains(&"valid_history".into()), "{workload}: {found:#}");
         nodes(folder.path(), workload, &["python3", &node, workload, "broken"]);
         let report = simulate(folder.path(), 1).expect(1).json();

@@ -7,7 +7,7 @@
 mod support;
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use rumormill_test_kit::scaled;
@@ -30,14 +30,20 @@ fn cargo_test(folder: &Path, arguments: &str) -> (bool, String) {
     (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }
 
+/// Creates the crate `hear-say` in a folder, and returns its path.
+fn generate(folder: &Path) -> PathBuf {
+    let created = run(folder, ["new", "hear-say", "--path", root().to_str().unwrap()]);
+    created.expect(0).expect_stdout(&["    cargo test -- --ignored\n    cargo test\n"]);
+    let new = folder.join("hear-say");
+    // Pin the dependency versions that are already downloaded.
+    fs::copy(root().join("Cargo.lock"), new.join("Cargo.lock")).unwrap();
+    new
+}
+
 #[test]
 fn tests_of_a_generated_crate_catch_an_injected_bug() {
     let folder = folder();
-    let created = run(folder.path(), ["new", "hear-say", "--path", root().to_str().unwrap()]);
-    created.expect(0).expect_stdout(&["    cargo test -- --ignored\n    cargo test\n"]);
-    let new = folder.path().join("hear-say");
-    // Pin the dependency versions that are already downloaded.
-    fs::copy(root().join("Cargo.lock"), new.join("Cargo.lock")).unwrap();
+    let new = generate(folder.path());
     assert!(fs::read_to_string(new.join("src/main.rs")).unwrap().contains("<hear_say::Gossip>"));
 
     let (passed, printed) = cargo_test(&new, "-- --ignored");
@@ -48,7 +54,12 @@ fn tests_of_a_generated_crate_catch_an_injected_bug() {
     let (passed, printed) = cargo_test(&new, "--");
     assert!(passed && printed.contains("100 seeds and ") && printed.contains(" branches passed"), "{printed}");
     assert!(!printed.contains("warning"), "{printed}");
+}
 
+#[test]
+fn a_generated_crate_follows_the_command_line_and_the_guide() {
+    let folder = folder();
+    let new = generate(folder.path());
     let regression = explore_from_the_command_line(&new);
     fs::remove_dir_all(new.join("experiments")).unwrap();
     let source = fs::read_to_string(new.join("src/lib.rs")).unwrap();

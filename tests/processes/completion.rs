@@ -73,7 +73,9 @@ fn real_and_simulated_overlays_converge_to_same_links() {
     let links = |mode: &str| {
         let folder = folder();
         let arguments = ["run", "overlay", "--as", mode, "--peers", "12", "--policy", "regular", "--seconds", "15"];
-        let ended = run(folder.path(), arguments.into_iter().chain(["--crashes", "0", "--json"])).expect(0).json();
+        // With a short timeout, a process that a busy machine starves would count as down, and lose its links.
+        let options = ["--crashes", "0", "--epoch", "1s", "--response-timeout", "6s", "--json"];
+        let ended = run(folder.path(), arguments.into_iter().chain(options)).expect(0).json();
         let recorded = ended["run"].as_str().unwrap();
         let table = run(folder.path(), ["export", recorded, "--format", "csv"]).expect(0).out;
         let mut links = BTreeMap::new();

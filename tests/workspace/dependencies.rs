@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::code::{files, root};
 
 /// The workbench's crates, and which of the others each may depend on.
-const WORKBENCH: [(&str, &[&str]); 22] = [
+const WORKBENCH: [(&str, &[&str]); 23] = [
     ("core", &[]),
     ("check", &["core"]),
     ("sim", &["core", "check"]),
@@ -29,6 +29,7 @@ const WORKBENCH: [(&str, &[&str]); 22] = [
     ("experiment", &["core", "compose", "table", "trace"]),
     ("supervisor", &["core", "check", "sim", "kernel", "fs", "images"]),
     ("programs", &["core", "check", "sim", "search", "kernel", "fs", "supervisor"]),
+    ("requests", &["core", "sim", "kernel", "supervisor", "table"]),
     (
         "run",
         &[
@@ -44,6 +45,7 @@ const WORKBENCH: [(&str, &[&str]); 22] = [
             "images",
             "supervisor",
             "programs",
+            "requests",
         ],
     ),
     ("lab-server", &["core", "check", "sim", "search", "fs", "trace", "net", "experiment", "programs", "run"]),

@@ -2,7 +2,7 @@
 
 import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
-import { openRun, post } from "./runs.mjs";
+import { ask, openRun, post } from "./runs.mjs";
 import { bin, sandbox } from "./sandbox.mjs";
 import { finish, flush, holds, id } from "./steps.mjs";
 import { visit } from "./visit.mjs";
@@ -141,10 +141,10 @@ async function findsBug(lab) {
 }
 
 async function withoutRaft(lab) {
-  await lab.page.route("**/api/experiments", async (route) => {
-    const { experiments } = await (await route.fetch()).json();
-    await route.fulfill({ json: { experiments: experiments.filter((of) => of.name !== "raft") } });
-  });
+  // The list is fetched once, since a fetch in the route would fail if the browser closes meanwhile.
+  const { body } = await ask(lab.page, "experiments");
+  const json = { experiments: body.experiments.filter((of) => of.name !== "raft") };
+  await lab.page.route("**/api/experiments", (route) => route.fulfill({ json }));
   await lab.load("#/");
   await lab.page.waitForSelector(id("experiment-flood"));
   await holds("a lab without Raft does not offer it", async () => !(await lab.seen("find-a-bug")));

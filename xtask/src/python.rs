@@ -38,7 +38,8 @@ const SOURCES: [&str; 13] = [
 ];
 
 /// The examples that import `pack.py`. Each has its own `make_images` module.
-const COMPOSE_EXAMPLES: [&str; 3] = ["examples/compose/jobs", "examples/compose/shop", "examples/compose/small"];
+const COMPOSE_EXAMPLES: [&str; 4] =
+    ["examples/compose/jobs", "examples/compose/shop", "examples/compose/small", "examples/compose/wallet"];
 
 /// Returns the sources of each run of mypy. It refuses two modules of one name, such as the `client` of each workload.
 fn source_groups() -> Result<Vec<Vec<PathBuf>>> {
@@ -50,7 +51,10 @@ fn source_groups() -> Result<Vec<Vec<PathBuf>>> {
     let apart = folders.into_iter().map(|folder| vec!["python/rumormill".into(), folder]);
     let shared = ["pack.py", "base_images.py", "common"].map(|name| PathBuf::from("examples/compose").join(name));
     let compose = COMPOSE_EXAMPLES.map(|folder| [&shared[..], &[folder.into()]].concat());
-    Ok([SOURCES.map(PathBuf::from).to_vec()].into_iter().chain(apart).chain(compose).collect())
+    // The applications' own settings and tests import packages that only the benchmark installs.
+    let web_bugs = ["catalogue.py", "client", "native.py", "run.py", "stack.py"];
+    let web_bugs = [&shared[..2], &web_bugs.map(|name| PathBuf::from("benches/web-bugs").join(name))].concat();
+    Ok([SOURCES.map(PathBuf::from).to_vec(), web_bugs].into_iter().chain(apart).chain(compose).collect())
 }
 
 /// Installs what the tests import, and our own package as a user would. The later tiers also get the linters.

@@ -105,6 +105,9 @@ pub(crate) struct ComposeArgs {
     /// A command that runs your tests in a service, as in 'api: pytest'; repeatable
     #[arg(long, value_name = "SERVICE: COMMAND", help_heading = COMPOSE)]
     pub(crate) test_command: Vec<String>,
+    /// Race, crash and retry the requests that a browser has saved in this file
+    #[arg(long, value_name = "FILE", help_heading = COMPOSE)]
+    pub(crate) har: Option<String>,
 }
 
 impl Choice {

@@ -195,7 +195,9 @@ impl SearchArgs {
     ) -> SearchRequest {
         let mut run_request = run_request.clone();
         if self.seed.is_some() && experiment.is_some_and(Experiment::is_compose_file) {
-            run_request.values.entry("table".into()).or_insert(false.into());
+            for part in ["table", "races"] {
+                run_request.values.entry(part.into()).or_insert(false.into());
+            }
         }
         SearchRequest {
             threads: threads(thread_count),

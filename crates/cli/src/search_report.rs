@@ -13,6 +13,7 @@ mod row_command;
 mod table;
 
 pub(crate) use rumormill_core::escape::shell_word;
+use rumormill_core::plan::SERIALIZABLE;
 use rumormill_core::property::listed;
 use rumormill_core::secrets::Masks;
 use rumormill_run::{Failure, Found, Mutant, Step, TRIES_MAX, Table, Workbench, shrinking_progress};
@@ -197,6 +198,10 @@ fn print_verdict(found: &Found, findings: &[Finding], doubt: Option<&str>) {
             output::line(&format!("It has failed in {} of {} runs.", only.count, found.runs()));
         }
         next::print(&only.commands);
+        // A race can be real but harmless, as with a view counter.
+        if only.name.starts_with(SERIALIZABLE) {
+            findings::print_how_to_accept(only);
+        }
     } else if findings.len() == 1
         && found.failure.is_none()
         && let Some(nondeterminism) = &found.nondeterminism
@@ -262,7 +267,8 @@ fn unfinished_shrinking(found: &Found) -> Option<String> {
 
 /// Says how many rows of the table were not tried, if there are any.
 fn untried_rows(found: &Found) -> Option<String> {
-    let table = found.table.as_ref()?;
+    // A failed scenario ends a search before its table.
+    let table = found.table.as_ref().filter(|table| !table.rows.is_empty() || found.failure.is_none())?;
     let example = table.untried.first()?;
     let is_out_of_time =
         !found.cancelled && found.inconclusive.is_none() && table.rows.iter().all(|row| row.failure.is_none());

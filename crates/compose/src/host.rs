@@ -6,6 +6,8 @@ use std::ops::Not;
 
 use serde::Serialize;
 
+use crate::har::Har;
+
 #[derive(Clone, Default, Serialize)]
 pub(crate) struct ServiceHost {
     pub name: String,
@@ -89,6 +91,8 @@ pub(crate) struct ServiceHost {
     pub is_server: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub test: Option<Test>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub har: Option<Har>,
     #[serde(skip_serializing_if = "Not::not")]
     pub role_check: bool,
     #[serde(skip_serializing_if = "Not::not")]

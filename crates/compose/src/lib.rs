@@ -13,6 +13,7 @@ mod env_file;
 mod environment;
 mod error;
 mod files;
+mod har;
 mod host;
 mod interpolation;
 mod keys;

@@ -29,13 +29,16 @@ pub struct Options {
     pub tests: Vec<String>,
     /// The commands that do, each as `SERVICE: COMMAND`.
     pub test_commands: Vec<String>,
+    /// The HAR file whose requests are raced, crashed and retried in place of those of the tests.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub har: Option<PathBuf>,
     /// The services that are left out.
     pub without: Vec<String>,
 }
 
 impl Options {
     /// The keys of `x-rumormill` that the reader applies itself, and that therefore become no [`Setting`].
-    pub const KEYS: [&str; 4] = ["profile", "test", "test_command", "without"];
+    pub const KEYS: [&str; 5] = ["har", "profile", "test", "test_command", "without"];
 
     /// Whether nothing is chosen.
     #[must_use]

@@ -1,7 +1,7 @@
 //! Takes a whole project through the stages: files, profiles, services, networks and dependencies.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use rumormill_core::plan::HOSTS_MAX;
 
@@ -17,7 +17,7 @@ use crate::paths::Paths;
 use crate::secrets::{Literals, is_passed_on};
 use crate::service::Service;
 use crate::variables::{PROJECT_NAME, Shell};
-use crate::{Stack, dependencies, discovery, networks};
+use crate::{Stack, dependencies, discovery, har, networks};
 
 /// What the services of a file have in common.
 pub(crate) struct Context<'a> {
@@ -65,7 +65,12 @@ pub(crate) fn read(file: &Path, folder: &Path, environment: Lookup, options: &Op
     let selection = &Selection::new(&root, options)?;
     let context = Context { root: &root, name: &name, shell: &shell, selection, paths: &paths, notes: &notes };
     let profiles = chosen_profiles(&root, options, &|name| shell.plain_value(&defaults, name))?;
-    let hosts = hosts(&active_services(&profiles, &context)?, &context)?;
+    let active = active_services(&profiles, &context)?;
+    let mut hosts = hosts(&active, &context)?;
+    let written_har = root.get(EXTENSION).map(|extension| extension.text_at("har")).transpose()?.flatten();
+    if let Some(file) = options.har.clone().or(written_har.map(PathBuf::from)) {
+        har::add(&file, &active, &mut hosts)?;
+    }
     let mut hosts = Vec::from_iter(hosts.iter().map(|host| serde_json::json!(host)));
     let mut settings = options::settings(&root)?;
     let requests = settings.iter_mut().filter(|setting| is_passed_on(&[EXTENSION.into(), setting.name.clone()]));

@@ -65,6 +65,8 @@ pub enum Behaviour {
     ClocksBeforeStart,
     /// No service waits for one that has turned unhealthy, as with `docker compose up`.
     UnhealthyEndsWaits,
+    /// A thread of hosted code can lose its turn after it has counted the owners of an `Arc`.
+    SwitchesAfterCounts,
 }
 
 /// The behaviours of one run.

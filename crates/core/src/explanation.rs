@@ -52,6 +52,10 @@ pub struct Explanation {
     pub remarks: Vec<String>,
     /// A heading and all `events`, as lines. It is empty if the steps say as much.
     pub story: Vec<String>,
+    /// HTTP requests side by side with their statements, as lines. For a race, a crash or a retry of the requests of a
+    /// team's tests, this is the whole explanation.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub interleaving: Vec<String>,
     /// For a liveness failure, a heading and the steps that repeat until the run ends.
     pub cycle: Vec<String>,
     /// The peers' names, which the texts use instead of their numbers.
@@ -117,7 +121,7 @@ impl Explanation {
     #[must_use]
     pub fn lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
-        for section in [&self.story, &self.cycle] {
+        for section in [&self.interleaving, &self.story, &self.cycle] {
             lines.extend_from_slice(section);
             lines.extend(section.first().map(|_| String::new()));
         }

@@ -6,6 +6,7 @@ mod nemesis;
 mod network;
 mod peers;
 mod sites;
+mod stress;
 mod table;
 mod tactics;
 mod targeting;
@@ -29,8 +30,9 @@ pub use peers::Peers;
 pub use sites::Strike;
 #[doc(hidden)]
 pub use sites::{Hazards, SiteSet, template_of};
+pub use stress::Stress;
 #[doc(hidden)]
-pub use table::{Round, TableFault, TableFaultKind};
+pub use table::{Judgement, RECORD, Round, SERIALIZABLE, TableFault, TableFaultKind, is_scenario};
 pub use tactics::{Tactic, Tactics};
 pub use targeting::{Intercept, Messages, Trigger};
 pub use timing::Timing;
@@ -320,6 +322,8 @@ pub enum Fault {
         /// The affected hosts.
         peers: Peers,
     },
+    /// Which seeds of a test of servers are stress runs. It must be scheduled at time zero.
+    Stress(Stress),
 }
 
 /// The default `timeout` of [`Fault::Sessions`].
@@ -393,7 +397,7 @@ impl Fault {
     #[must_use]
     pub const fn is_setting(&self) -> bool {
         matches!(self, Self::Sessions { .. } | Self::FileSystem(_) | Self::EventLimit { .. } | Self::SharedStart { .. })
-            || matches!(self, Self::HostFormat(_) | Self::FirstStart(_) | Self::Convergence(_))
+            || matches!(self, Self::HostFormat(_) | Self::FirstStart(_) | Self::Convergence(_) | Self::Stress(_))
     }
 
     /// Returns whether this entry only sets up the run or decides when it ends. Shrinking keeps such entries.

@@ -80,7 +80,17 @@ def random_faults(p):
         at("0s", final_reads(within = p.within)),
     ]
 
+# A race, a crash or a retry of the tests' requests. The host of the tests plays it, so the plan has no entry for it.
+def is_scenario(p):
+    return p.fault.split(" ")[0] in ["record", "race", "crash", "retry"]
+
+def faults_of(p):
+    return [] if is_scenario(p) else one_fault(p) if p.fault else random_faults(p)
+
 def time_limit_of(p):
+    if is_scenario(p):
+        return p.start_within + p.within + "3h"
+
     # After a late start, the services have the usual time to recover.
     faults = row(p)[1] + ("4m" if p.fault.endswith(" late") else "20s") if p.fault else p.duration
     return p.start_within + faults + p.settle
@@ -95,6 +105,7 @@ experiment(
     protocol = servers(SERVICES, name = FILE, compose_options = list(OPTIONS), **ARGUMENTS),
     parameters = [
         option(flag, "table", True, help = "Whether a search begins with each fault of each service alone"),
+        option(flag, "races", True, help = "Whether a search first races, crashes and retries the requests of your tests"),
         option(text, "fault", "", help = "One row of that table, in place of random faults, as in 'kill db for 2s'"),
         option(span, "outage", "70s", min = "3s", max = "30m", help = "How long the table's long faults last"),
         option(flag, "health_checks", True, help = "Whether health counts throughout, and not only after a restart"),
@@ -112,6 +123,6 @@ experiment(
         option(flag, "clock_skew", False, help = "Also let the services' clocks jump and drift"),
     ],
     network = latency(uniform = ("1ms", "5ms")),
-    faults = lambda p: (one_fault(p) if p.fault else random_faults(p)) + [at("0s", first_start(p.first_start))],
+    faults = lambda p: faults_of(p) + [at("0s", first_start(p.first_start))],
     stop = lambda p: targets_met(within = time_limit_of(p)),
 )

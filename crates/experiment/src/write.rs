@@ -333,6 +333,7 @@ fn fault(fault: &Fault, hosts: &[String]) -> String {
         Fault::FileSystem(model) => format!("file_system({})", quote(model.name())),
         Fault::HostFormat(version) => format!("host_format({version})"),
         Fault::FirstStart(start) => format!("first_start({})", quote(start.name())),
+        Fault::Stress(stress) => format!("stress({})", quote(stress.name())),
         Fault::Retime(timing) => format!("retime({})", timing.0),
         Fault::Convergence(time) => format!("convergence({})", span(*time)),
         Fault::SharedStart { until, seeds } => format!("shared_start({}, seeds = {seeds})", span(*until)),

@@ -11,6 +11,7 @@ use rumormill_core::{Link, Wire, facts};
 use rumormill_sim::engine::CheckedEngine;
 use rumormill_sim::recording::text_of;
 use rumormill_sim::shard::observer::{Hook, Observer};
+use rumormill_sim::subject::Passage;
 
 use super::details::{Describer, Details, whole_text};
 use super::script::{Payload, Pending, Script};
@@ -127,6 +128,8 @@ pub(super) struct Journal {
     pub until: u64,
     /// Produces the `details`. Without it, only the steps are recorded.
     pub describer: Option<Describer>,
+    /// The messages of the recorded steps, if they are wanted.
+    pub passages: Option<Vec<Passage>>,
     /// The pending messages and timers. Set only in a replay.
     pub script: Option<Script>,
     /// Maps (peer, event that started a step) to that step's id.
@@ -236,7 +239,12 @@ impl Journal {
             }
             Hook::Link(other, link) => self.next.input = Input::Link(other, link),
             Hook::Stop => self.next.input = Input::Stop,
-            Hook::Message(from, message) if is_in_window => self.expect_message(from, message, event),
+            Hook::Message(from, message) if is_in_window => {
+                if let Some(passages) = &mut self.passages {
+                    passages.push(Passage { from, to: peer, is_arrival: true, message: message.clone() });
+                }
+                self.expect_message(from, message, event);
+            }
             Hook::Timer(timer) if is_in_window => self.expect_timer(timer, step_of_event),
             // Outside of the window, the input only has to differ from a start.
             Hook::Message(..) | Hook::Timer(_) => self.next.input = Input::Timer { kind: 0, content: 0 },
@@ -263,6 +271,9 @@ impl Journal {
             Hook::Send(to, id, message) => {
                 let input = Input::message(peer, message);
                 self.sends.insert(id, Sent { origin: step_of_event, to, input, is_delivered: false, loss: None });
+                if let Some(passages) = &mut self.passages {
+                    passages.push(Passage { from: peer, to: to as u32, is_arrival: false, message: message.clone() });
+                }
                 if let Some(script) = &mut self.script {
                     let payload = Payload::Message { from: peer, message: message.clone() };
                     script.hold(to, Pending::new(time, step_of_event, id, input, payload));

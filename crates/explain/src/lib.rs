@@ -15,6 +15,7 @@
 
 mod abridge;
 mod analysis;
+mod assumptions;
 mod cause;
 mod commands;
 mod details;
@@ -26,7 +27,6 @@ mod losses;
 mod narrate;
 mod output;
 mod own_files;
-mod power_cuts;
 mod rank;
 mod reduce;
 mod routine;
@@ -111,6 +111,9 @@ pub fn explain_failure(
     is_cancelled: &dyn Fn() -> bool,
     is_late: &dyn Fn() -> bool,
 ) -> Explanation {
+    if let Some(explanation) = of_scenario(report, &names) {
+        return explanation;
+    }
     match catch_panics(|| Explainer::new(subject, settings, is_cancelled, is_late)?.explain()) {
         Ok(explanation) => explanation,
         Err(error) => unexplained(report, names, &error),
@@ -133,6 +136,16 @@ pub fn first_difference(subject: &Subject, settings: &Settings, corrected: Param
 /// Turns a panic outside of the protocol's handlers into an error.
 fn catch_panics<T>(work: impl FnOnce() -> Result<T, ExplainError>) -> Result<T, ExplainError> {
     guarded(|| Ok(work()))?
+}
+
+/// Returns the explanation of a failed scenario. Its violation has the interleaving, so nothing needs to run again.
+fn of_scenario(report: &Report, names: &Names) -> Option<Explanation> {
+    let mut lines = report.unserializable()?.lines().map(String::from);
+    let mut explanation = Explanation::default();
+    explanation.headline = lines.next()?;
+    explanation.names = names.clone();
+    explanation.interleaving = lines.skip_while(String::is_empty).collect();
+    Some(explanation)
 }
 
 /// Returns an explanation that only names the failure, and says why it has no more.
@@ -164,6 +177,9 @@ struct Explainer<'a> {
 impl Explainer<'_> {
     /// Analyzes the run, and writes each part of its explanation.
     fn explain(&self) -> Result<Explanation, ExplainError> {
+        if let Some(explanation) = of_scenario(&self.report, &Names::default()) {
+            return Ok(explanation);
+        }
         let analysis = Analysis::new(self)?;
         let harms = harm::Harms::new(&analysis);
         let selection = analysis.select(&harms);
@@ -173,6 +189,13 @@ impl Explainer<'_> {
         explanation.names.clone_from(&whole.facts.names);
         list_steps(&analysis, &selection, &mut explanation);
         story::tell(&analysis, &harms, &selection, &mut explanation);
+
+        if let (Some(interleaving), Some(passages)) = (&self.subject.interleaving, &whole.journal.passages)
+            && !whole.facts.operations.is_empty()
+            && !self.never_recovers()
+        {
+            explanation.interleaving = interleaving(passages);
+        }
 
         let has_no_other_clue = self.is_at_end() && analysis.reduced.is_none() && whole.facts.operations.is_empty();
         if self.never_recovers() || has_no_other_clue {
@@ -218,6 +241,7 @@ impl Explainer<'_> {
         let mut advice = Vec::new();
         if !blames_files {
             advice.extend(self.remark_on_power_cuts());
+            advice.extend(self.remark_on_stress());
         }
         if !self.omitted.is_empty() {
             advice.push(format!("Before the failure, the simulated Linux {}.", self.omitted.join(", ")));

@@ -135,7 +135,11 @@ impl<'a> Explainer<'a> {
             Depth::Steps => None,
             Depth::Details => Some(Describer::new(self.subject)),
         };
-        Journal::new(window, until, describer)
+        let mut journal = Journal::new(window, until, describer);
+        if journal.describer.is_some() && self.subject.interleaving.is_some() {
+            journal.passages = Some(Vec::new());
+        }
+        journal
     }
 
     /// Executes only `steps`, and checks only the violated property. Returns `None` if that panics or cannot start.

@@ -4,7 +4,6 @@
 //!   for a class written with the Python SDK.
 //! - [`reporter`] launches programs that have their own sockets, and traces what they report.
 //! - [`maelstrom`] tests nodes that were written for Maelstrom.
-//! - `requests` is the client of `http_client(..)`, which needs no program.
 //!
 //! Child processes never outlive their parent, and no argument passes through a shell.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -18,8 +17,6 @@ mod packet;
 mod process;
 pub mod python;
 pub mod reporter;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub mod requests;
 
 pub use inquiry::host_state;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

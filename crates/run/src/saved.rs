@@ -178,7 +178,10 @@ pub(super) fn save(
 
 /// Returns the start of a saved failure's header comment: how the run ends, and why.
 fn explanatory_comment(name: &str, seed: u64, run: &Run<'_>) -> String {
-    let mut comment = format!("{name} with seed {seed} {}\n{}", run.ends, run.explanation.join("\n"));
+    let explanation = run.explanation.join("\n");
+    // The violation of a scenario already has its explanation.
+    let explanation = if run.ends.contains(explanation.trim()) { "" } else { &explanation };
+    let mut comment = format!("{name} with seed {seed} {}\n{explanation}", run.ends);
     if comment.len() > COMMENT_BYTES_MAX {
         comment.replace_range(comment.floor_char_boundary(COMMENT_BYTES_MAX).., "…");
     }

@@ -121,7 +121,8 @@ impl<'a> Batch<'a> {
             _ = self.interleaved_failures[index].set(failure);
             return true;
         }
-        if output.failure.is_some() && !search.tries_all_seeds && !matches!(job, Job::Row { .. }) {
+        let is_in_table = matches!(job, Job::Row { .. }) && output.scenario.is_none();
+        if output.failure.is_some() && !search.tries_all_seeds && !is_in_table {
             self.queue.fail(index);
         }
         if let Some(outcome) = output.outcome {

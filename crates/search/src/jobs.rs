@@ -6,11 +6,12 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use rumormill_core::plan::{Judgement, Round};
 use rumormill_core::{Instant, Outcome};
 use rumormill_explain::OwnFiles;
 use rumormill_sim::determinism::RERUN_EVERY;
 use rumormill_sim::director::{Director, Family, Survey, Turn};
-use rumormill_sim::engine::{CheckedEngine, Control, totals_of};
+use rumormill_sim::engine::{CheckedEngine, Control, TypedControl, totals_of};
 use rumormill_sim::evidence::{StuckRuns, Summary, Witnessed};
 use rumormill_sim::subject::RunError;
 use rumormill_sim::subject::liveness::without_faults;
@@ -76,7 +77,11 @@ pub(crate) struct JobOutput {
     /// The families of faults that the nemesis of a seed allows, with their weights. A family can come several times.
     pub(super) fault_families: Vec<(Family, u32)>,
     pub(super) has_servers: bool,
+    /// Whether the job is a seed with a [stress run](rumormill_core::plan::Stress).
+    pub(super) is_stress: bool,
     pub(super) failure: Option<Failed>,
+    /// For a scenario that has run: its index among the rows, and its judgement unless it has failed.
+    pub(super) scenario: Option<(usize, Option<Judgement>)>,
     /// A failure that does not end the search: see [`FailedRun::third_party`].
     pub(super) third_party: Option<FailedRun>,
     /// The path of the seed or the branch that has failed.
@@ -257,6 +262,7 @@ impl Worker<'_> {
         output.runs.push(take_coverage(&mut run, Path::of_seed(seed)));
         if let Some(director) = Director::of(&run) {
             output.has_servers = director.has_servers();
+            output.is_stress = settings.plan.situation(seed).is_stress;
             output.fault_families = director.leads();
         }
         Ok(())
@@ -271,6 +277,10 @@ impl Worker<'_> {
             output.record_interruption(&run);
             return Ok(());
         }
+        if fault.round == Round::Requests {
+            self.record_scenario(index, &run, output);
+            return Ok(());
+        }
         output.witnessed.add(&*run);
         output.row = Observation::of(&self.search.table_plan, index, &run);
         let mut failed = None;
@@ -283,6 +293,19 @@ impl Worker<'_> {
         output.runs.push(take_coverage(&mut run, Path::of_seed(settings.seed)));
         (self.search.progress)(Progress::Tabled { rows: rows.len(), failed });
         Ok(())
+    }
+
+    /// Records the end of a scenario. It is no evidence for other properties, and its coverage guides nothing.
+    fn record_scenario(&self, index: usize, run: &CheckedEngine, output: &mut JobOutput) {
+        let subject = &self.search.subject;
+        let mut judgement = None;
+        if run.scheduler.ended == Some(Outcome::Completed) {
+            judgement = (1..=run.settings.peers).find_map(|peer| (subject.judgement)(run.state(peer)?.as_any()));
+        } else {
+            output.failure = Some(Failed::of(subject, run, None));
+        }
+        output.scenario = Some((index, judgement));
+        (self.search.progress)(Progress::Tabled { rows: self.search.table_plan.rows.len(), failed: None });
     }
 
     fn run_audit(&self, seed: u64, output: &mut JobOutput) -> Result<(), RunError> {

@@ -24,7 +24,9 @@
 //! The jobs of a round are planned from the rounds before it, and merged in order. So the result depends neither on the
 //! machine nor on the threads. The search ends when a seed is due, and none is left.
 //!
-//! To change a weight or to add a kind of run, show a gain on `benches/mutants`.
+//! Some seeds of hosts are [stress runs](rumormill_core::plan::Stress), which have no faults and no branches.
+//!
+//! To change a weight or to add a kind of run, show a gain on `benches/mutants` or `benches/server-bugs`.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::RangeInclusive;
@@ -292,7 +294,10 @@ impl Planner {
             let work = run.work;
             self.quota.count_run(work);
             let novelty = self.corpus.add(run, &mut self.rng);
-            self.kinds.record(kind, work, novelty);
+            // No branch can begin in a stress run, so its work earns the branches no share.
+            if !output.is_stress {
+                self.kinds.record(kind, work, novelty);
+            }
             if let Some(family) = first_fault {
                 self.first_faults.record(family, work, novelty);
             }

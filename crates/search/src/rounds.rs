@@ -13,7 +13,7 @@ use crate::jobs::{Job, JobOutput, Worker};
 use crate::kept::CorpusError;
 use crate::part::{Failed, FailedRun, Part};
 use crate::planner::Planner;
-use crate::{Cause, Progress, Search, Table, kept};
+use crate::{Cause, Progress, Scenarios, Search, Table, kept};
 
 /// Returns a function that is true once the search is cancelled, or `budget` has passed since this call.
 pub(crate) fn deadline(search: &Search<'_>, budget: Option<Duration>) -> impl Fn() -> bool + Sync {
@@ -80,15 +80,18 @@ fn run_rows(
     let divisor = if search.table_plan.shares_time { 2 } else { 1 };
     let is_over = deadline(search, time_budget.map(|budget| budget / divisor));
     let is_time_to_shrink = deadline(search, time_budget.map(|budget| (budget / divisor).min(budget / 3 * 2)));
-    let mut outputs: Vec<JobOutput> = Vec::new();
+    let mut outputs = run_scenarios(search, executor, time_budget);
+    if !search.tries_all_seeds && outputs.iter().any(|output| output.failure.is_some()) {
+        return outputs;
+    }
     for round in [Round::Calm, Round::Brief, Round::Long, Round::Pairs] {
         // Once the run without faults has passed, every fault of a single service is tried.
         let is_skipped_after_failure = match round {
-            Round::Calm | Round::Long => false,
+            Round::Requests | Round::Calm | Round::Long => false,
             Round::Brief => true,
             Round::Pairs => !search.tries_all_seeds,
         };
-        let has_failed = outputs.iter().any(|output| output.failure.is_some());
+        let has_failed = outputs.iter().any(|output| output.failure.is_some() && output.scenario.is_none());
         if is_skipped_after_failure && has_failed {
             break;
         }
@@ -106,6 +109,18 @@ fn run_rows(
         ignore_code(search, &planner.corpus.take_code_reached_by(1));
     }
     outputs
+}
+
+/// Runs the scenarios in their order, for at most half of the time.
+fn run_scenarios(search: &Search<'_>, executor: &Executor, time_budget: Option<Duration>) -> Vec<JobOutput> {
+    let is_over = deadline(search, time_budget.map(|budget| budget / 2));
+    let mut jobs = Vec::new();
+    for (index, (fault, _)) in search.table_plan.rows.iter().enumerate() {
+        if fault.round == Round::Requests {
+            jobs.push(Job::Row { seed: *search.seeds.start(), index });
+        }
+    }
+    executor.run_without_interleaving(&Worker { search, is_over: &is_over }, &jobs)
 }
 
 /// Tells the programs to stop reporting this code.
@@ -159,8 +174,9 @@ impl Results {
 
     /// Adds the outputs of all rows, and reports their table.
     fn add_table(&mut self, search: &Search<'_>, outputs: Vec<JobOutput>) {
-        let mut rows = Vec::new();
+        let (mut rows, mut scenarios) = (Vec::new(), Vec::new());
         for mut output in outputs {
+            scenarios.extend(output.scenario.map(|(index, judgement)| (&search.table_plan.rows[index].0, judgement)));
             rows.extend(output.row.take());
             // Several rows can fail even in a search that wants only its first failure.
             if search.tries_all_seeds
@@ -170,7 +186,9 @@ impl Results {
             }
             self.add(output);
         }
-        let table = Table::of(&search.table_plan, *search.seeds.start(), &rows);
+        let planned = search.table_plan.rows.iter().filter(|(fault, _)| fault.round == Round::Requests).count();
+        let scenarios = Scenarios::of(&scenarios, planned);
+        let table = Table { scenarios, ..Table::of(&search.table_plan, *search.seeds.start(), &rows) };
         (search.progress)(Progress::Table(&table));
         self.table = Some(table);
     }

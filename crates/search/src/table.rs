@@ -17,6 +17,8 @@ use rumormill_sim::evidence::Inconclusive;
 use rumormill_sim::shard::activity::{is_disturbance, names_of};
 use serde::{Deserialize, Serialize};
 
+use crate::Scenarios;
+
 /// What each fault does to each service.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -29,6 +31,9 @@ pub struct Table {
     pub rows: Vec<Row>,
     /// The faults that were left out, for lack of time or because a simpler one fails already.
     pub untried: Vec<String>,
+    /// The runs that precede the rows.
+    #[serde(default)]
+    pub scenarios: Scenarios,
 }
 
 /// One run of a [`Table`].
@@ -241,6 +246,9 @@ impl Table {
         let services = columns.iter().map(|(_, name)| name.clone()).collect();
         let mut table = Self { seed, services, ..Self::default() };
         for (index, (fault, _)) in table_plan.rows.iter().enumerate() {
+            if fault.round == Round::Requests {
+                continue;
+            }
             let Some(row) = observed.iter().find(|row| row.index == index) else {
                 table.untried.push(fault.text.clone());
                 continue;

@@ -10,8 +10,10 @@ mod confidence;
 
 use std::fmt;
 
-use rumormill_core::Outcome;
-use rumormill_sim::subject::RunError;
+use rumormill_core::plan::SERIALIZABLE;
+use rumormill_core::{Instant, Outcome};
+use rumormill_sim::engine::Control;
+use rumormill_sim::subject::{Purpose, RunError, advance};
 use rumormill_sim::{Report, Settings};
 use serde::Serialize;
 
@@ -104,6 +106,10 @@ impl Search<'_> {
         {
             let doubt = format!("{} was not checked; restore it, and do not skip it", property);
             return Ok(Verification { doubt: Some(doubt), ..verifier.result });
+        }
+
+        if case.and_then(Case::violated) == Some(SERIALIZABLE) {
+            return verifier.verify_scenario(self, saved);
         }
 
         let mut passing = None;
@@ -227,6 +233,26 @@ impl<'a> Verifier<'a> {
         self.has_same_property(report) || !subject.lacks_liveness(report)
     }
 
+    /// Verifies a failed scenario. It needs no neighbours, since a new search tries its requests at each of their steps.
+    fn verify_scenario(mut self, search: Search<'_>, saved: Option<&Settings>) -> Result<Verification, RunError> {
+        if let Some(settings) = saved {
+            let mut run = search.subject.start(settings, Purpose::Check)?;
+            advance(&mut run, Instant::MAX, &mut |_| {}, &|| self.is_over());
+            let report = run.report();
+            report.check_accepted()?;
+            if report.outcome == Outcome::Violated {
+                self.fail(&search.subject, settings.clone(), report);
+                return Ok(self.result);
+            }
+        }
+        self.search_afresh(search);
+        if self.result.search_passed {
+            self.result.status = Status::Fixed;
+            self.result.confidence = 1.0;
+        }
+        Ok(self.result)
+    }
+
     /// Runs the new search, records its verdict, and gives back its subject.
     fn search_afresh(&mut self, search: Search<'_>) -> Subject {
         let (subject, verdict) = afresh::search(search, self.case, &|| self.is_over());
@@ -336,6 +362,9 @@ impl fmt::Display for Verification {
             Status::StillFails => self.write_failure(f, "still fails")?,
             Status::FailsOtherwise => self.write_failure(f, "now fails in another way")?,
             Status::CannotTell => write!(f, "cannot tell: {}", self.why_undecided())?,
+            Status::Fixed if self.saved_rate.is_none() => {
+                write!(f, "fixed: all {} races, crashes and retries of its routes pass", self.seeds)?;
+            }
             Status::Fixed => {
                 let percent = self.percent();
                 let passed = self.describe_passes();

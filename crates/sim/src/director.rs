@@ -79,6 +79,8 @@ pub struct Director {
     has_sessions: bool,
     /// The servers under test. `None` for a protocol.
     servers: Option<Servers>,
+    /// Whether it is a [stress run](rumormill_core::plan::Stress).
+    is_stress: bool,
     /// The rest of the plan, until the hosts are ready.
     readiness: Option<Readiness>,
     /// The latest turn. It is taken again when the hosts are ready, for the generators that have waited for them.
@@ -150,11 +152,6 @@ fn victims_of_seed(all: &Peers, seed: u64, peers: u32) -> Peers {
     }
     let single_victim_seeds = seed - seed / 3;
     one(numbers[(single_victim_seeds % numbers.len() as u64) as usize])
-}
-
-/// Whether an entry is a fault that the plan spells out, and not a generator, a request or scaffolding.
-fn is_explicit_fault(fault: &Fault) -> bool {
-    !fault.is_scaffolding() && !matches!(fault, Fault::Nemesis(_) | Fault::Clients(_) | Fault::Request { .. })
 }
 
 /// Creates a run at time zero, with a director if its plan needs one. The settings must be valid.
@@ -284,6 +281,7 @@ impl Director {
             seed,
             peers,
             has_sessions,
+            is_stress: plan.situation(seed).is_stress,
             servers,
             readiness,
             last_turn: Turn::default(),
@@ -295,7 +293,7 @@ impl Director {
             survey: None,
             clients: Vec::new(),
             earlier_waits: Vec::new(),
-            may_end_calls: !plan.faults.iter().any(|timed| is_explicit_fault(&timed.fault)),
+            may_end_calls: !plan.faults.iter().any(|timed| timed.fault.is_explicit()),
             template,
             drivers: None,
             quiet: Quiet::default(),
@@ -347,6 +345,7 @@ impl Director {
         // A planned fault at time zero applies before peers boot. Generated faults cannot, so they start at 1 ns.
         let from = nanos(at).max(1);
         match fault {
+            Fault::Nemesis(_) if self.is_stress => {}
             Fault::Nemesis(mut nemesis) => {
                 if has_sessions {
                     nemesis.kinds.retain(|&kind| kind != FaultKind::Duplicate);
@@ -364,7 +363,9 @@ impl Director {
             }
             Fault::Clients(clients) => {
                 self.decided.push((nanos(at + clients.duration + clients.timeout), Fault::Wait));
-                self.clients.push(ActiveClients::new(&clients, from, seed, peers, self.servers.is_some()));
+                let mut clients = ActiveClients::new(&clients, from, seed, peers, self.servers.is_some());
+                clients.is_stress = self.is_stress;
+                self.clients.push(clients);
             }
             Fault::When { trigger, peers, nth, faults } => {
                 self.triggers.push(ArmedTrigger { from: nanos(at), trigger, peers, nth, remaining: nth, faults });

@@ -24,6 +24,12 @@ pub(crate) use latency::Model;
 /// The number of times that a session sends a lost message again before it ends.
 const RETRANSMISSIONS_MAX: u64 = 5;
 
+/// The least latency of a stress run, in nanoseconds. Such a run has one shard, so it needs no lookahead.
+const STRESS_LATENCY_MIN: u64 = 10_000;
+
+/// How often a stress run can halve the planned latencies.
+const HALVINGS_MAX: u64 = 8;
+
 /// One shard's copy of the network state.
 #[derive(Clone)]
 pub(crate) struct Network {
@@ -37,6 +43,8 @@ pub(crate) struct Network {
     pub(crate) timing: Timing,
     retiming: Option<Arc<ScheduledFault>>,
     model: Model,
+    /// How often most latencies are halved, once the shared start is over.
+    halvings: u32,
     /// The default conditions, for links without an override.
     conditions: Conditions,
     /// Whether no fault or link condition other than latency is in effect, which enables the fast path.
@@ -126,6 +134,7 @@ impl Network {
             timing: Timing::default(),
             retiming: None,
             model: Model::new(&plan.latency),
+            halvings: 0,
             conditions: plan.conditions,
             plain: false,
             partition: None,
@@ -146,6 +155,11 @@ impl Network {
 
     pub(crate) fn draw_by_time(&mut self) {
         self.burst = Some(Packet { time: 0, from: 0, to: 0, sequence: 0, bytes: 0 });
+    }
+
+    /// Draws the scale of a stress run's latencies. Some races need a whole transaction within one sync of a disk.
+    pub(crate) fn speed_up(&mut self) {
+        self.halvings = Rng::new(self.seed).below(HALVINGS_MAX + 1) as u32;
     }
 
     /// Applies a network fault, and ignores any other fault.
@@ -242,7 +256,13 @@ impl Network {
             None => (seed, packet.sequence),
         };
         let mut draw = Rng::new(seed ^ (u64::from(packet.from) << 32 | u64::from(sequence)));
-        (self.model.latency(&mut draw, packet.from, packet.to), draw)
+        let latency = self.model.latency(&mut draw, packet.from, packet.to);
+        if self.halvings == 0 || is_starting {
+            return (latency, draw);
+        }
+        // Every other message is spared one more halving, which gives a heavy tail up to the planned latency.
+        let halvings = self.halvings.saturating_sub(draw.next_u64().trailing_zeros());
+        ((latency >> halvings).max(STRESS_LATENCY_MIN), draw)
     }
 
     /// The slow path of `fate`, which applies NATs, partitions and link conditions.

@@ -224,6 +224,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         if shared.situation.has(Behaviour::DrawsByTime) && P::tested_servers(&config).is_some() {
             network.draw_by_time();
         }
+        if shared.situation.is_stress {
+            network.speed_up();
+        }
         if sessions.is_some() {
             network.retransmits = true;
             cells.iter_mut().for_each(|cell| cell.meta.set(INTERCEPTED, true));

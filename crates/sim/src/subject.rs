@@ -1,8 +1,9 @@
 //! The type-erased protocol under test, and helpers for running it once.
 
+mod advancing;
 pub mod code;
 mod events;
-mod grace;
+mod hosts;
 pub mod liveness;
 pub mod variation;
 
@@ -16,12 +17,14 @@ use rumormill_core::dynamic::{self, Config, Dynamic, Timer};
 use rumormill_core::explanation::Names;
 use rumormill_core::facts::Complaint;
 use rumormill_core::key::Key;
+use rumormill_core::plan::{Judgement, SERIALIZABLE};
 use rumormill_core::property::{Property, Rule, select};
-use rumormill_core::trace::Event;
-use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Value};
+use rumormill_core::{Outcome, ParameterError, Parameters, Value};
 
+pub use self::advancing::{advance, advance_within, with_grace, with_grace_to_repeat};
 use self::code::CodeGuidance;
-pub use self::grace::{with_grace, with_grace_to_repeat};
+use self::hosts::Interleaving;
+pub use self::hosts::{HostTraits, Passage};
 use crate::engine::{CheckedEngine, Control};
 use crate::panics::catch;
 use crate::shard::activity::names_of;
@@ -73,6 +76,12 @@ pub struct Subject {
     pub has_races: bool,
     /// Says where the threads of a host wait.
     pub waits: fn(&dyn Any) -> Option<String>,
+    /// Shows requests side by side whose work at a service has interleaved, if the peers' messages can tell that.
+    pub interleaving: Option<Arc<Interleaving>>,
+    /// Says what the scenario that a host has played shows.
+    pub judgement: fn(&dyn Any) -> Option<Judgement>,
+    /// Completes a run's configuration with what depends on more than its parameters.
+    prepare: Option<Arc<Prepare>>,
     /// Describes the host with a number.
     pub traits_of: Arc<dyn Fn(u32) -> HostTraits + Send + Sync>,
     gauge: Option<fn(&Dynamic) -> u64>,
@@ -82,17 +91,6 @@ pub struct Subject {
     /// False for peers in other processes, whose messages are already bytes.
     has_own_codec: bool,
     home: Option<Arc<Home>>,
-}
-
-/// What the blame for a failure depends on, of one host.
-#[derive(Clone, Copy, Default)]
-pub struct HostTraits {
-    /// Whether a crash only kills it, and so loses none of its files.
-    pub keeps_files: bool,
-    /// Whether it is a service of a Compose file.
-    pub is_service: bool,
-    /// Whether its image is pulled, although others are built. Its bugs are then not the team's own.
-    pub is_third_party: bool,
 }
 
 /// Performs a job on the thread where the subject's runs are fastest.
@@ -111,6 +109,8 @@ const SHRINK_BUDGET: u64 = 4_000_000;
 fn view_of<P: Simulate>(state: &dyn Any) -> Option<Tree> {
     state.downcast_ref().and_then(P::debug_view).as_deref().map(Tree::from_debug)
 }
+
+type Prepare = dyn Fn(&Config, &Settings) + Send + Sync;
 
 type Configure = dyn Fn(&Parameters) -> Result<Config, ParameterError> + Send + Sync;
 
@@ -132,6 +132,14 @@ pub enum RunError {
 }
 
 impl Report {
+    /// Returns the text of the run's violation, if that is a failed [scenario](rumormill_core::plan::is_scenario).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unserializable(&self) -> Option<&str> {
+        let violation = self.violations.first().filter(|violation| violation.property == SERIALIZABLE)?;
+        Some(&violation.text)
+    }
+
     /// Checks that the run was not [refused](Report::refusal).
     ///
     /// # Errors
@@ -181,6 +189,9 @@ impl Subject {
             hides_idle_steps: false,
             has_races: false,
             waits: |_| None,
+            interleaving: None,
+            judgement: |_| None,
+            prepare: None,
             traits_of: Arc::new(|_| HostTraits::default()),
             gauge: None,
             code_guidance: None,
@@ -330,6 +341,17 @@ impl Subject {
         Self { waits, ..self }
     }
 
+    /// Lets runs play [scenarios](rumormill_core::plan::is_scenario). `P` must be the subject's protocol.
+    #[must_use]
+    pub fn with_scenarios<P: Simulate>(
+        self,
+        attach: impl Fn(&P::Config, &Settings) + Send + Sync + 'static,
+        judgement: fn(&dyn Any) -> Option<Judgement>,
+    ) -> Self {
+        let prepare = move |config: &Config, settings: &Settings| attach(config.downcast_ref::<P>(), settings);
+        Self { prepare: Some(Arc::new(prepare)), judgement, ..self }
+    }
+
     /// Sets [`Subject::traits_of`].
     #[must_use]
     pub fn with_host_traits(self, traits_of: impl Fn(u32) -> HostTraits + Send + Sync + 'static) -> Self {
@@ -373,7 +395,9 @@ impl Subject {
             search_channel: None,
             interleave: None,
             code_guidance: self.code_guidance.clone(),
+            interleaving: self.interleaving.clone(),
             home: self.home.clone(),
+            prepare: self.prepare.clone(),
             traits_of: Arc::clone(&self.traits_of),
             ..*self
         };
@@ -444,6 +468,9 @@ impl Subject {
         settings.parameters.0.entry("peers".into()).or_insert(Value::Count(settings.peers.into()));
         let config = configure(&settings.parameters)?;
         settings.validate_against::<Dynamic>(&config)?;
+        if let Some(prepare) = &self.prepare {
+            prepare(&config, &settings);
+        }
         Ok((settings, config))
     }
 
@@ -503,39 +530,6 @@ impl Subject {
 /// far more than it delivers, and bytes, because large messages take longer to handle.
 pub(crate) fn cost(report: &Report) -> u64 {
     report.events.max(report.messages.sent) + report.faults + report.messages.bytes / 16 + 20
-}
-
-/// Advances a run to `until`, or to its end if that comes first. Returns `None` if it was interrupted.
-pub fn advance(
-    run: &mut CheckedEngine,
-    until: Instant,
-    sink: &mut dyn FnMut(&Event),
-    is_interrupted: &dyn Fn() -> bool,
-) -> Option<()> {
-    advance_within(run, until, u64::MAX, sink, is_interrupted)
-}
-
-/// Like [`advance`], but also stops and returns `None` soon after the run exceeds `events_max` events.
-pub fn advance_within(
-    run: &mut CheckedEngine,
-    until: Instant,
-    events_max: u64,
-    sink: &mut dyn FnMut(&Event),
-    is_interrupted: &dyn Fn() -> bool,
-) -> Option<()> {
-    let mut slice = Duration::from_millis(10);
-    loop {
-        let next = until.min(run.now() + slice);
-        let events = run.events();
-        run.advance_unless(next, sink, is_interrupted)?;
-        if run.scheduler.ended.is_some() || next == until {
-            return Some(());
-        }
-        if run.events() > events_max || is_interrupted() {
-            return None;
-        }
-        slice = if run.events() - events < 10_000 { slice.saturating_mul(2) } else { Duration::from_millis(10) };
-    }
 }
 
 /// Turns a panic outside of the handlers and properties, such as in a codec, into an error.

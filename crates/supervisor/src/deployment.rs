@@ -31,7 +31,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::{Hazards, INTACT_FILES, Tactic, Tactics};
+use rumormill_core::plan::{Hazards, INTACT_FILES, Tactic, Tactics, is_scenario};
 use rumormill_core::secrets::Masks;
 use rumormill_core::{ParameterError, Parameters};
 use rumormill_kernel::linux::{Safeguard, SafeguardsUsed};
@@ -43,7 +43,7 @@ use crate::reuse::memo::Memo;
 use crate::runner::Runners;
 use crate::{Code, Config, Environment, HttpSettings, NewHttpClient, OpenImage, Role, SNAPSHOT_BYTES, lock};
 use copies::Copies;
-use declared::{Declared, Servers};
+use declared::{Declared, DeclaredHar, Servers};
 use installation::Installation;
 use nodes::NodeTest;
 use own_tests::OwnTests;
@@ -71,8 +71,6 @@ pub struct Deployment {
     new_http_client: Option<NewHttpClient>,
     pub(crate) nodes: Option<Box<dyn NodeTest>>,
     pub(crate) code: Option<Arc<Code>>,
-    /// See [`Deployment::with_former_switch_points`].
-    former_switch_points: usize,
     pub(crate) has_power_cuts: bool,
     /// Set for servers, at whose sites a nemesis aims.
     pub(crate) hazards: Option<Hazards>,
@@ -112,7 +110,6 @@ impl Deployment {
             workload: None,
             nodes: None,
             code: None,
-            former_switch_points: usize::MAX,
             has_power_cuts: false,
             hazards: None,
             tactics_warning: None,
@@ -208,12 +205,6 @@ impl Deployment {
         Self { has_user_code, ..self }
     }
 
-    /// Says that a saved failure of release 0.1.3 knows only the first so many of its code's switch points.
-    #[must_use]
-    pub fn with_former_switch_points(self, count: usize) -> Self {
-        Self { former_switch_points: count, ..self }
-    }
-
     /// Like [`Deployment::config`], for hosted code on hosts with these names.
     ///
     /// # Errors
@@ -286,6 +277,31 @@ impl Deployment {
         Some(self.new_http_client?(HttpSettings { requests, rehearsed }))
     }
 
+    /// Returns the name of the host with this number.
+    #[must_use]
+    pub fn name_of(&self, number: u32) -> &str {
+        &self.declared(number).name
+    }
+
+    /// Returns the number of the host with this name.
+    #[must_use]
+    pub fn number_of(&self, name: &str) -> Option<u32> {
+        Some(self.declared.iter().position(|host| host.name == name)? as u32 + 1)
+    }
+
+    /// Returns the HAR file whose requests make the scenarios, with its path.
+    #[must_use]
+    pub fn har(&self) -> Option<(&DeclaredHar, PathBuf)> {
+        let har = self.declared.iter().find_map(|host| host.har.as_ref())?;
+        Some((har, self.folder.join(&har.file)))
+    }
+
+    /// Returns the number of the host that plays scenarios: that of a HAR file, or else the first with a team's tests.
+    pub(crate) fn tester(&self) -> Option<u32> {
+        let with_har = self.declared.iter().position(|host| host.har.is_some());
+        Some(with_har.or_else(|| self.declared.iter().position(Declared::has_tests))? as u32 + 1)
+    }
+
     /// Describes the host with this number, for the blame of a failure.
     #[must_use]
     pub fn traits_of(&self, number: u32) -> HostTraits {
@@ -303,6 +319,13 @@ impl Deployment {
         self.has_templates()
             || self.workload.is_some()
             || self.nodes.as_ref().is_some_and(|test| test.final_reads_at().is_none())
+    }
+
+    /// Whether it has servers whose clients take the simulator's calls. A Compose file races its requests instead.
+    #[must_use]
+    pub fn can_be_stressed(&self) -> bool {
+        let has_calls = self.workload.is_some() && !self.has_templates();
+        has_calls && self.hazards.is_some() && self.own_tests.compose_options.is_none()
     }
 
     /// Returns the time at which [nodes](NodeTest) get the final reads of their workload, if it has any.
@@ -364,6 +387,15 @@ impl Deployment {
             (0..names.len()).map(|index| self.host(&names, index, parameters).map_err(|why| wrong("protocol", why)));
         let mut config = Config::new(Arc::clone(self), hosts.collect::<Result<_, _>>()?);
         config.watches_health = self.watches_health(parameters);
+        if self.own_tests.compose_options.is_some() && parameters.text("fault").is_ok_and(is_scenario) {
+            if !self.has_scenarios() {
+                return Err(wrong(
+                    "fault",
+                    "needs the requests of your tests; name them with --test SERVICE or --har FILE".into(),
+                ));
+            }
+            config.prepare_for_scenario();
+        }
         config.intact_host = parameters.count(INTACT_FILES).ok().map(|number| number as u32);
         config.has_test_load = parameters.flag("test_load").unwrap_or(true);
         config.stay = parameters.span("stay").unwrap_or(config.stay);

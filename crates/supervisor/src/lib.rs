@@ -27,6 +27,8 @@ mod runner;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod symbols;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod synchronization;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod tracer;
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -34,6 +36,7 @@ pub use {
     code_coverage::rust_path,
     deployment::Deployment,
     deployment::container::OpenImage,
+    deployment::declared::DeclaredHar,
     deployment::environment::Environment,
     deployment::installation::Installation,
     deployment::nodes::{NodeCluster, NodeTest},
@@ -41,14 +44,17 @@ pub use {
     deployment::root::Use,
     deployment::waits::{await_last_entry, await_ready},
     machine::harness::Request,
+    machine::job::{JobEnd, Purpose},
     peer::events::{Message, RoleTimer, Timer},
     peer::http_client::{HttpSettings, NewHttpClient, Rehearsed},
     peer::inspect::inquire,
     peer::{Config, Seen, Supervised},
     reuse::shared_start::share_start,
     roles::hosted::{Code, Reaction, Stimulus, SwitchPoint},
+    roles::scripted::Script,
     roles::{Next, Role, STANDARD_OUTPUT, Start},
     runner::cores,
+    synchronization::{Synchronizing, synchronizing_instructions},
     tracer::{has_protection_keys, try_tracing},
 };
 

@@ -30,7 +30,7 @@ use crate::reuse::divergence::Mark;
 use crate::reuse::snapshot_cache::SnapshotCache;
 use crate::reuse::tape::Processes;
 use crate::roles::hosted::Code;
-use crate::tracer::{FrozenProcesses, Tracees};
+use crate::tracer::{FrozenProcesses, LockChoice, Tracees};
 use activation::{Activation, Answer, Birth, Breakdown, Cause, Outcome, Question};
 use guest::{Program, Running};
 use harness::{Harness, Role};
@@ -40,6 +40,10 @@ use template::Template;
 
 /// The maximum length of a program's unread input.
 const INPUT_BYTES_MAX: usize = 256 << 20;
+
+/// How often a host of a stress run stops at its switch points before any is removed. After that, a process stops at
+/// most as often at the locks of one file: it has many points for a while, or few for long.
+const LOCK_PASSES: u32 = 4096;
 
 pub(crate) struct Machine {
     state: State,
@@ -124,9 +128,7 @@ impl Machine {
         if template.is_none() {
             harness.orders.extend(code.greeting.bytes());
         }
-        if !birth.boot.situation.has(Behaviour::ThreadPriorities) {
-            harness.switch_points_max = birth.host.former_switch_points;
-        }
+        harness.behaviours = birth.boot.situation.behaviours();
         harness.add_order(birth.order.as_deref().unwrap_or_default());
         let mut machine = Self::boot(birth, tracees, None);
         machine.state.template = template;
@@ -174,6 +176,7 @@ impl Machine {
         let mut outcome = Outcome::default();
         match activation.cause {
             Cause::Reseed(seed) => return Ok(self.reseed(seed)),
+            Cause::Interleave(seed) => return Ok(self.interleave(seed)),
             Cause::End => return Ok(self.end()),
             _ => self.set_clocks(activation.clocks),
         }
@@ -214,7 +217,9 @@ impl Machine {
     fn prepare(&mut self, cause: Cause, outcome: &mut Outcome) -> Result<Input, String> {
         let State { host, kernel, program, fate, jobs, .. } = &mut self.state;
         match cause {
-            Cause::Boot(_) | Cause::Reseed(_) | Cause::End => unreachable!("these run no thread"),
+            Cause::Boot(_) | Cause::Reseed(_) | Cause::Interleave(_) | Cause::End => {
+                unreachable!("these run no thread")
+            }
             // Docker signals only the first process of a container.
             Cause::Input(Input::Terminate) if let Some(container) = &host.container => {
                 fate.is_stopping = true;
@@ -280,6 +285,18 @@ impl Machine {
         self.state.kernel.reseed_choices(&mut rng);
         self.state.kernel.reseed_entropy(rng);
         self.processes.real();
+        Outcome::default()
+    }
+
+    fn interleave(&mut self, seed: u64) -> Outcome {
+        let mut rng = Rng::new(seed);
+        let State { kernel, program, .. } = &mut self.state;
+        kernel.keep_switch_points(LOCK_PASSES);
+        // Hosted code has had its jitter and its switch points from the start.
+        if program.harness.is_none() {
+            let passes_max = kernel.interleave(&mut rng);
+            program.locks = Some(LockChoice { seed: rng.next_u64(), count: (LOCK_PASSES / passes_max).into() });
+        }
         Outcome::default()
     }
 

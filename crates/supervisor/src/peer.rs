@@ -25,7 +25,7 @@ use std::sync::{Mutex, Weak};
 
 use rumormill_core::behaviour::Behaviour;
 use rumormill_core::facts::{ClientCall, Complaint, Refusal};
-use rumormill_core::plan::{Ending, Timing};
+use rumormill_core::plan::{Ending, Judgement, Timing};
 use rumormill_core::{Context, Duration, Instant, Never, PeerId, Protocol, Rng};
 use rumormill_kernel::driver::{Driver, Input};
 use rumormill_kernel::net::Packet;
@@ -71,7 +71,11 @@ pub struct Supervised {
 
     /// The timing of the run when its machine was last seeded.
     timing: Timing,
+    /// The same for [`Script::seed`](crate::Script::seed).
+    script_seed: u64,
     starting: Option<Starting>,
+    /// Whether it is under test in a stress run, and its threads have yet to [interleave](Cause::Interleave).
+    awaits_interleaving: bool,
     startup: startup::Startup,
     /// Whether its command has come to rest in this life.
     has_rested: bool,
@@ -98,6 +102,8 @@ pub struct Supervised {
     commands: actions::Commands,
     /// See [`Supervised::end_rehearsal`].
     pub(crate) rehearsal: Option<Result<http_client::Rehearsed, String>>,
+    /// See [`Supervised::end_script`].
+    pub(crate) verdict: Option<Result<Judgement, Complaint>>,
 
     pub(crate) tail: Tail,
     assertions: assertions::Assertions,
@@ -141,15 +147,24 @@ impl Supervised {
             is_frozen: false,
             alarm: Default::default(),
             timing: Timing::default(),
+            script_seed: 0,
             starting: None,
+            awaits_interleaving: false,
             startup: Default::default(),
             has_rested: false,
             commands: Default::default(),
             rehearsal: None,
+            verdict: None,
             assertions: Default::default(),
             lives: Weak::new(),
             roles: Vec::new(),
         }
+    }
+
+    /// Returns its number, from 1.
+    #[must_use]
+    pub const fn number(&self) -> u32 {
+        self.number
     }
 
     /// Calls a function with the host's machine, also after the host has failed or gone down.

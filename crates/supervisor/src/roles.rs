@@ -6,6 +6,7 @@
 mod client;
 pub(crate) mod container;
 pub(crate) mod hosted;
+pub(crate) mod scripted;
 pub(crate) mod self_tested;
 pub(crate) mod server;
 pub(crate) mod tester;
@@ -42,7 +43,12 @@ pub(crate) fn cast(config: &Config, number: u32) -> Vec<Box<dyn Role>> {
     if deployment.judge_themselves() {
         roles.push(Box::new(self_tested::SelfTested));
     }
-    if declared.has_tests() && deployment.own_tests.trial.is_some() && !config.is_rehearsal {
+    if let Some(script) = config.script.get() {
+        roles.push(Box::new(scripted::Restartable));
+        if deployment.tester() == Some(number) {
+            roles.push(Arc::clone(script).role());
+        }
+    } else if declared.has_tests() && deployment.own_tests.trial.is_some() && !config.is_rehearsal {
         roles.push(Box::new(tester::Tester::default()));
     }
     let is_watched = deployment.judge_themselves() || config.watches_health && declared.from_compose;

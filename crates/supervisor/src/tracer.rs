@@ -31,7 +31,7 @@ mod start;
 mod stub;
 mod switch_points;
 mod sys;
-mod unwinding;
+pub(crate) mod unwinding;
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -57,10 +57,12 @@ use crate::runner::watchdog::Progress;
 use notified::Trap;
 use sys::notifications::{Listener, Waiter};
 
+pub(crate) use functions::Function;
 pub(crate) use image::FrozenProcesses;
 pub(crate) use laps::LOOPS_MAX;
 pub(crate) use real_files::Listings;
 pub use start::try_tracing;
+pub(crate) use switch_points::LockChoice;
 pub use sys::has_protection_keys;
 pub(crate) use sys::notifications::signal_thread;
 pub(crate) use sys::{SDK_OBJECT, faulting, lending};
@@ -459,7 +461,7 @@ impl Tracer for Tracees {
         }
         if request.protection & libc::PROT_EXEC as u32 != 0 {
             let process = raw(self.process_of(id))?;
-            process.switch_points.edition = None;
+            process.switch_points.note_new_code();
             process.coverage.note_mapping(source);
         }
         raw(self.map_file(id, source, request))

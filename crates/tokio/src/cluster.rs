@@ -367,6 +367,7 @@ impl Cluster {
         let mut plan = plan.with_fault(self.duration, Fault::Wait);
         plan.faults.extend(self.first_start.map(|start| Timed { at: Duration::ZERO, fault: Fault::FirstStart(start) }));
         plan.add_machine_defaults(self.file_system, Some(self.recovery_time));
+        plan.add_stress_runs();
         plan.allow(&self.allow);
         Settings {
             topology: Topology::Full,

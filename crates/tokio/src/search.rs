@@ -78,9 +78,7 @@ struct Test {
 impl Test {
     fn new(setup: Setup) -> Self {
         let cluster = Cluster::of(setup);
-        let of_format_1 = hosted::switch_points().unwrap_or_default().of_format_1;
-        let deployment =
-            Deployment::hosting(hosted::code(&cluster, setup), Masks::NONE).with_former_switch_points(of_format_1);
+        let deployment = Deployment::hosting(hosted::code(&cluster, setup), Masks::NONE);
         let deployment = Arc::new(deployment.with_user_code(cluster.has_own_properties()));
         Self { cluster, deployment, has_published: Arc::default() }
     }

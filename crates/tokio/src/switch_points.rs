@@ -1,16 +1,15 @@
 //! Finds the places in this executable at which a thread uses memory that others may share.
 //!
-//! A race such as a lost update needs a switch between two uses of a lock, where no system call occurs. As in CHESS
-//! (Musuvathi et al., OSDI 2008), switches just before synchronization suffice for code without data races. The points
-//! are in the callers, so that two uses of one lock differ, and tokio's own uses cost nothing.
+//! They are the [synchronizing instructions](synchronizing_instructions) of the code under test, so tokio's own cost
+//! nothing. An optimized build has an atomic instruction in place of many a call.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind};
 use object::read::elf::ElfFile64;
 use object::{Object, ObjectSection, ObjectSymbol, SymbolKind};
-use rumormill_supervisor::{SwitchPoint, rust_path};
+use rumormill_core::behaviour::Behaviour;
+use rumormill_supervisor::{SwitchPoint, Synchronizing, rust_path, synchronizing_instructions};
 
 /// The modules whose functions synchronize.
 const SYNCHRONIZING: &[&str] = &[
@@ -30,8 +29,8 @@ const SYNCHRONIZING: &[&str] = &[
     "tokio::sync::",
 ];
 
-/// Further ones, which the saved failures of release 0.1.3 have run without.
-const SYNCHRONIZING_SINCE_FORMAT_2: &[&str] = &[
+/// The functions that count the owners of an `Arc`. A drop is no point, so these also have one after them.
+const COUNTING: &[&str] = &[
     "alloc::sync::Arc::get_mut",
     "alloc::sync::Arc::into_inner",
     "alloc::sync::Arc::make_mut",
@@ -39,6 +38,10 @@ const SYNCHRONIZING_SINCE_FORMAT_2: &[&str] = &[
     "alloc::sync::Arc::try_unwrap",
     "alloc::sync::Arc::weak_count",
     "alloc::sync::Weak::",
+];
+
+/// Further modules that synchronize. The saved failures of release 0.1.3 have run without these and [`COUNTING`].
+const SYNCHRONIZING_SINCE_FORMAT_2: &[&str] = &[
     "once_cell::sync::",
     "tokio::runtime::task::abort::",
     "tokio::runtime::task::join::JoinHandle::",
@@ -86,18 +89,9 @@ const TRUSTED: &[&str] = &[
 /// An optimized build inlines a task's code into these.
 const POLLING: [&str; 2] = ["tokio::runtime::task::core::", "tokio::runtime::task::raw::poll"];
 
-/// The first format of hosts that has a point.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Since {
-    Format1,
-    Format2,
-}
-
 #[derive(Clone, Default)]
 pub(crate) struct SwitchPoints {
     pub all: Arc<[SwitchPoint]>,
-    /// How many of the first are those of format 1.
-    pub of_format_1: usize,
     /// Whether the test's code is optimized. Its atomic loads and weak stores are then plain moves, and have no points.
     pub is_optimized: bool,
 }
@@ -109,8 +103,16 @@ pub(crate) fn inlined_if_optimized<T>(value: T) -> T {
     value
 }
 
+/// A function that synchronizes.
+#[derive(Clone, Copy)]
+struct Target {
+    /// See [`SwitchPoint::needs`].
+    needs: Option<Behaviour>,
+    counts_owners: bool,
+}
+
 enum Kind {
-    Synchronizes(Since),
+    Synchronizes(Target),
     /// With its name for a note.
     IsUnderTest(Arc<str>),
     Other,
@@ -133,35 +135,16 @@ fn kind_of(symbol: &str) -> Kind {
     // Whatever is not Rust has the threads of its own library, which wait in system calls.
     let Some(name) = rust_path(symbol) else { return Kind::Other };
     let is_in = |modules: &[&str]| modules.iter().any(|module| name.starts_with(module));
-    let unless_inert =
-        |since| if INERT.iter().any(|end| name.ends_with(end)) { Kind::Other } else { Kind::Synchronizes(since) };
-    if is_in(SYNCHRONIZING) {
-        unless_inert(Since::Format1)
-    } else if is_in(SYNCHRONIZING_SINCE_FORMAT_2) {
-        unless_inert(Since::Format2)
+    if is_in(SYNCHRONIZING) || is_in(SYNCHRONIZING_SINCE_FORMAT_2) || is_in(COUNTING) {
+        let needs = (!is_in(SYNCHRONIZING)).then_some(Behaviour::ThreadPriorities);
+        let target = Target { needs, counts_owners: is_in(COUNTING) };
+        if INERT.iter().any(|end| name.ends_with(end)) { Kind::Other } else { Kind::Synchronizes(target) }
     } else if is_in(&POLLING) {
         Kind::IsUnderTest("the code of a task".into())
     } else if is_in(TRUSTED) {
         Kind::Other
     } else {
         Kind::IsUnderTest(name.replace("::{closure}", "").into())
-    }
-}
-
-/// Whether this is what an optimized build has in place of a call. `lock inc` and `lock dec` are the counts of an `Arc`.
-fn is_atomic(instruction: &Instruction) -> bool {
-    match instruction.mnemonic() {
-        Mnemonic::Inc | Mnemonic::Dec => false,
-        Mnemonic::Xchg => instruction.op0_kind() == OpKind::Memory,
-        _ => instruction.has_lock_prefix(),
-    }
-}
-
-/// Returns the address that an instruction calls, or from which it loads one to call.
-fn target_of(instruction: &Instruction) -> Option<u64> {
-    match instruction.op0_kind() {
-        OpKind::NearBranch64 => Some(instruction.near_branch64()),
-        _ => instruction.is_ip_rel_memory_operand().then(|| instruction.ip_rel_memory_address()),
     }
 }
 
@@ -174,7 +157,7 @@ pub(crate) fn find(executable: &[u8]) -> Option<SwitchPoints> {
     let (mut targets, mut callers) = (BTreeMap::new(), BTreeMap::new());
     for symbol in file.symbols().filter(|symbol| symbol.kind() == SymbolKind::Text && symbol.size() > 0) {
         match symbol.name().map_or(Kind::Other, kind_of) {
-            Kind::Synchronizes(since) => _ = targets.insert(symbol.address(), since),
+            Kind::Synchronizes(target) => _ = targets.insert(symbol.address(), target),
             Kind::IsUnderTest(name) => _ = callers.insert(symbol.address(), (symbol.size(), name)),
             Kind::Other => {}
         }
@@ -188,16 +171,19 @@ pub(crate) fn find(executable: &[u8]) -> Option<SwitchPoints> {
     let mut points = BTreeMap::new();
     for (address, (size, name)) in callers {
         let Ok(Some(code)) = text.data_range(address, size) else { continue };
-        let instructions = Decoder::with_ip(u64::BITS, code, address, DecoderOptions::NONE).into_iter();
-        for instruction in instructions.take_while(|it| !it.is_invalid()) {
-            let called = || targets.get(&target_of(&instruction)?).copied();
-            let since = if is_atomic(&instruction) { Some(Since::Format1) } else { called() };
-            points.extend(since.map(|since| ((since, instruction.ip()), Arc::clone(&name))));
+        let mut add = |address: u64, needs| {
+            let offset = address.wrapping_sub(file.entry()).cast_signed();
+            points.insert(address, SwitchPoint { offset, function: Arc::clone(&name), needs });
+        };
+        let found = synchronizing_instructions(code, address, |target| targets.contains_key(&target));
+        for Synchronizing { addresses, target } in found {
+            let target = target.map(|address| targets[&address]);
+            add(addresses.start, target.and_then(|target| target.needs));
+            if target.is_some_and(|target| target.counts_owners) && addresses.end < address + size {
+                add(addresses.end, Some(Behaviour::SwitchesAfterCounts));
+            }
         }
     }
-    let of_format_1 = points.keys().filter(|(since, _)| *since == Since::Format1).count();
-    let offset = |address: u64| address.wrapping_sub(file.entry()).cast_signed();
-    let all = points.into_iter().map(|((_, address), function)| SwitchPoint { offset: offset(address), function });
     let is_optimized = !file.symbols().any(|symbol| symbol.name().is_ok_and(|it| it.contains("inlined_if_optimized")));
-    Some(SwitchPoints { all: all.collect(), of_format_1, is_optimized })
+    Some(SwitchPoints { all: points.into_values().collect(), is_optimized })
 }

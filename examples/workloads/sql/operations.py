@@ -142,7 +142,8 @@ def pace(mix: Mix) -> dict[str, list[float]]:
 
 
 def step_count() -> int:
-    return between("steps", 1, 6, rarely=MOST_STEPS)
+    """Most anomalies need two transactions of several steps, so no seed has only single steps."""
+    return 1 if random.random() < 0.1 else between("steps", 2, 6, rarely=MOST_STEPS)
 
 
 def key(id: int, mix: Mix) -> int:

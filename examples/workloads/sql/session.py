@@ -179,7 +179,13 @@ class Session(ABC):
 
     def finding(self, key: int) -> str:
         """A list is found by its primary key, a secondary index or a scan."""
-        return f"{self.random.choice(['id', 'id', 'alias', 'plain'])} = {key}"
+        column = self.random.choice(["id", "id", "alias", "plain"])
+        return self.in_any_shape(column, key) if self.chance(0.1) else f"{column} = {key}"
+
+    def in_any_shape(self, column: str, key: int) -> str:
+        """These conditions find the same rows. But a scan with an open end takes other paths and locks in an index."""
+        bound = self.random.choice(["=", "<=", ">="])
+        return f"{column} {bound} {key} and {column} + 0 = {key}"
 
     def read_list(self, table: str, key: int, may_lock: bool) -> list[int]:
         lock = self.random.choice(self.read_locks) if may_lock and self.read_locks and self.chance(0.1) else ""
@@ -269,7 +275,7 @@ class Session(ABC):
 
     def book(self, slot: int) -> int:
         with self.transaction("serializable"):
-            [(count,)] = self.run(f"select count(*) from bookings where slot = {slot}")
+            [(count,)] = self.run(f"select count(*) from bookings where {self.in_any_shape('slot', slot)}")
             self.run(f"insert into bookings values ({self.id}, {slot})")
         return int(count)
 

@@ -13,10 +13,14 @@ fn project() -> Project {
     project
 }
 
-/// Kills the service once, while notes are being created.
-fn run(project: &Project, mode: &str, settings: &[&str]) -> CommandOutput {
+fn write_stack(project: &Project, mode: &str, settings: &[&str]) {
     let service = format!("api: {{image: 'notes:1', command: python3 -S /server.py {mode}}}");
     project.write("compose.yaml", &format!("services: {{{service}}}\nx-rumormill:\n  {}\n", settings.join("\n  ")));
+}
+
+/// Kills the service once, while notes are being created.
+fn run(project: &Project, mode: &str, settings: &[&str]) -> CommandOutput {
+    write_stack(project, mode, settings);
     project.run("run compose.yaml --within 30s --stay 1s --fault 'kill api for 2s'")
 }
 
@@ -111,16 +115,19 @@ fn a_redirect_neither_repeats_a_create_nor_acknowledges_one_that_has_failed() {
 }
 
 #[test]
-fn an_error_without_a_fault_is_a_finding_and_each_row_counts_its_errors() {
+fn an_error_without_a_fault_is_a_finding() {
     let project = project();
-    let explore = |settings: &[&str]| {
-        run(&project, "recycles", settings);
-        project.run("explore compose.yaml --within 30s --stay 1s --outage 3s --duration 1s --seeds 1..1 --threads 1")
-    };
+    write_stack(&project, "recycles", &[CREATE, LIST]);
     let finding = ["gets an error without any fault", "the connection is closed", "allow_errors: true"];
-    explore(&[CREATE, LIST]).expect(1).expect_stdout(&finding);
+    project.run("run compose.yaml --within 30s --stay 1s --fault none").expect(1).expect_stdout(&finding);
+}
 
-    let table = explore(&[CREATE, LIST, "allow_errors: true"]).expect(0).out;
+#[test]
+fn each_row_counts_the_errors_that_are_allowed() {
+    let project = project();
+    write_stack(&project, "recycles", &[CREATE, LIST, "allow_errors: true"]);
+    let explore = "explore compose.yaml --within 30s --stay 1s --outage 3s --duration 1s --seeds 1..1 --threads 1";
+    let table = project.run(explore).expect(0).out;
     let row = |fault: &str| table.lines().find(|line| line.starts_with(fault)).unwrap_or_else(|| panic!("{table}"));
     assert!(row("fault ").ends_with("requests") && row("none ").contains("not checked"), "{table}");
     assert!(row("none ").ends_with(" fail") && !row("none ").contains(" 0 of "), "{table}");

@@ -15,8 +15,9 @@ fn search_for_deadlock(folder: &Path, seeds: &str) -> String {
     fs::write(folder.join("accounts.py"), include_str!("accounts.py")).unwrap();
     let hosts = r#"[host("db", ["./server"], ready = 7000),
         hosts(["c1", "c2", "c3"], ["python3", "accounts.py"], client = True)], workload = "bank accounts=2 total=100""#;
+    // A stress run would deadlock without any stall, and these tests are about stalls.
     let faults = r#"at("0s", nemesis("1s", kinds = ["pause"])), at("0s", clients(3, "1s")),
-        at("0s", final_reads(within = "10s"))"#;
+        at("0s", final_reads(within = "10s")), at("0s", stress("never"))"#;
     write(folder, hosts, faults);
     install_accounts(folder, "BROKEN");
     let mut search = support::rumormill(folder);

@@ -16,6 +16,7 @@ mod properties;
 mod races;
 mod redis;
 mod supervision;
+mod threads;
 
 use std::time::Duration;
 

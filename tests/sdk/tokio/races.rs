@@ -4,16 +4,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::Duration;
 
-use rumormill_tokio::{Cluster, Result, explore};
+use rumormill_tokio::{Cluster, Result, Setup, explore, explore_seed};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 
-use crate::{fails, faults};
+use crate::{fails, faults, threads};
 
-#[path = "../../../benches/mutants/races/programs.rs"]
-mod programs;
+#[path = "../../../benches/server-bugs/tokio/services.rs"]
+mod services;
 
 /// Runs eight tasks that each call `increment`, and then expects `total` to be eight.
 async fn count<Counter: Default + Send + Sync + 'static, Increment: Future<Output = ()> + Send + 'static>(
@@ -110,20 +110,20 @@ fn requests_that_arrive_at_different_times_can_meet_in_a_handler() {
 
 #[test]
 fn a_read_that_overtakes_a_write_on_another_thread_is_found() {
-    fails(&["not yet written"], |cluster| programs::read_back(cluster, false));
-    explore(|cluster| programs::read_back(cluster, true)).unwrap();
+    fails(&["not yet written"], |cluster| threads::read_back(cluster, false));
+    explore(|cluster| threads::read_back(cluster, true)).unwrap();
 }
 
 #[test]
 fn a_race_on_the_count_of_an_arc_is_found() {
-    fails(&["gone after the check"], |cluster| programs::weak_upgrade(cluster, false));
-    explore(|cluster| programs::weak_upgrade(cluster, true)).unwrap();
+    fails(&["gone after the check"], |cluster| threads::weak_upgrade(cluster, false));
+    explore(|cluster| threads::weak_upgrade(cluster, true)).unwrap();
 }
 
 #[test]
 fn a_wait_without_a_loop_is_woken_spuriously() {
-    fails(&["woken too early", "last wait has ended spuriously"], |cluster| programs::single_wait(cluster, false));
-    explore(|cluster| programs::single_wait(cluster, true)).unwrap();
+    fails(&["woken too early", "last wait has ended spuriously"], |cluster| threads::single_wait(cluster, false));
+    explore(|cluster| threads::single_wait(cluster, true)).unwrap();
 }
 
 #[test]
@@ -150,4 +150,29 @@ fn a_client_that_hangs_is_named() {
         script(cluster, std::future::pending);
         cluster.client("other", async || Ok(()));
     });
+}
+
+#[test]
+fn two_owners_that_each_count_the_other_are_found() {
+    fails(&["nobody has closed the session"], |cluster| services::last_owner(cluster, false));
+    explore(|cluster| services::last_owner(cluster, true)).unwrap();
+}
+
+#[test]
+fn a_stress_run_fills_a_cache_with_an_old_value() {
+    fails(&["no order of the operations explains", "0 faults"], |cluster| services::stale_fill(cluster, false));
+}
+
+#[test]
+fn the_correct_services_of_the_benchmark_pass_with_faults_and_under_stress() {
+    let setups: [Setup; 3] = [
+        |cluster| services::stale_fill(cluster, true),
+        |cluster| services::early_reply(cluster, true),
+        |cluster| services::wall_clock_lease(cluster, true),
+    ];
+    for setup in setups {
+        for seed in 1..=2 {
+            explore_seed(seed, setup).unwrap();
+        }
+    }
 }

@@ -77,6 +77,7 @@ export type Fault =
   | { file_system: "default" | "strict" }
   | { host_format: number }
   | { first_start: "durable" | "fresh" | "mixed" }
+  | { stress: "never" | "sometimes" | "always" }
   | { convergence: Span }
   | { retime: number }
   | { final_reads: { peers: Peers; within: Span } }

@@ -206,6 +206,7 @@ export function describeFault(fault: Fault, size = Number.POSITIVE_INFINITY): st
     return `power cuts follow the ${fault.file_system} model of file systems`;
   if ("host_format" in fault) return `hosts follow the rules of format ${fault.host_format}`;
   if ("first_start" in fault) return `the first start of hosts is ${fault.first_start}`;
+  if ("stress" in fault) return `a seed is ${fault.stress} a stress run`;
   if ("retime" in fault) return `the run goes on with timing ${fault.retime}`;
   if ("convergence" in fault)
     return `updates have ${formatDuration(secondsOf(fault.convergence))} to spread before the final reads`;

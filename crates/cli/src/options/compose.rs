@@ -16,14 +16,14 @@ use crate::command::parsed;
 use crate::output;
 
 /// The names of the options in [`ComposeArgs`]. Without a Compose file, they are parameters of the experiment.
-pub(crate) const NAMES: [&str; 6] = ["env-file", "file", "profile", "test", "test-command", "without"];
+pub(crate) const NAMES: [&str; 7] = ["env-file", "file", "har", "profile", "test", "test-command", "without"];
 
 /// The defaults under `x-rumormill` that also apply to `run` and `verify`. The others are only for `explore`.
 const ALSO_FOR_RUN: [&str; 4] = ["check", "seed", "skip_check", "time_limit"];
 
 /// Collects the command line's options for reading a Compose file, with paths relative to that file's folder.
 pub(crate) fn options_of(choice: &Choice) -> ComposeOptions {
-    let ComposeArgs { file, env_file, profile, without, test, test_command } = choice.compose.clone();
+    let ComposeArgs { file, env_file, profile, without, test, test_command, har } = choice.compose.clone();
     let folder = Path::new(choice.experiment()).parent().unwrap_or(Path::new(""));
     let mut options = ComposeOptions::default();
     if !file.is_empty() {
@@ -35,6 +35,7 @@ pub(crate) fn options_of(choice: &Choice) -> ComposeOptions {
     options.without = without;
     options.tests = test;
     options.test_commands = test_command;
+    options.har = har.map(|path| seen_from(folder, &path));
     options
 }
 

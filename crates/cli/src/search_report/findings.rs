@@ -152,9 +152,13 @@ pub(super) fn print(found: &Found, findings: &[Finding]) {
         && is_open(first)
     {
         next::print(&first.commands);
-        let name = shell_word(&first.name);
-        output::line(&format!("To let `{} explore` pass despite a known finding, add: --accept {name}", program()));
+        print_how_to_accept(first);
     }
+}
+
+pub(super) fn print_how_to_accept(finding: &Finding) {
+    let name = shell_word(&finding.name);
+    output::line(&format!("To let `{} explore` pass despite a known finding, add: --accept {name}", program()));
 }
 
 /// Returns the failure of a finding, if a pulled image is to blame for it.

@@ -28,7 +28,7 @@ impl SearchBar {
         match step {
             Step::Tabled { rows } => {
                 let tried = self.rows_tried.fetch_add(1, Relaxed) + 1;
-                self.bar.set(tried, rows as u64, || format!("one fault at a time: {tried} of {rows} rows"));
+                self.bar.set(tried, rows as u64, || format!("planned faults: {tried} of {rows} tried"));
             }
             Step::Tried { .. } => self.count_seed(),
             _ => show_shrinking(&self.bar, step),

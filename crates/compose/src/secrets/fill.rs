@@ -16,7 +16,7 @@ use crate::env_file::{self, Variables};
 use crate::interpolation::Lookup;
 use crate::notes::Notes;
 use crate::variables::DOT_ENV;
-use crate::{files, load};
+use crate::{files, har, load};
 
 /// Where the values of references are.
 pub struct Sources<'a> {
@@ -55,8 +55,8 @@ pub struct Secret {
 
 /// Replaces each reference in the arguments of `servers(..)` with its value. `folder` is the experiment's.
 ///
-/// The masks cover those values, the contents of the files that are mounted as secrets, and the credentials in `.env`
-/// and in mounted settings.
+/// The masks cover those values, the contents of the files that are mounted as secrets, and the credentials in `.env`,
+/// in mounted settings and in a HAR file.
 ///
 /// # Errors
 /// When a value cannot be found. The message names all that are missing.
@@ -92,6 +92,11 @@ pub fn fill(arguments: &mut Json, folder: &Path, sources: &Sources) -> Result<(S
     let mut in_settings = Vec::new();
     for source in BTreeSet::from_iter(mounts.filter_map(|mount| mount["source"].as_str())) {
         add_mounted_credentials(&folder.join(source), 2, &mut in_settings);
+    }
+    for file in hosts.iter().filter_map(|host| host["har"]["file"].as_str()) {
+        for (name, text) in har::named_texts(&har::read(&folder.join(file)).unwrap_or_default()) {
+            in_settings.extend(credentials::find_in(name, text).into_iter().map(|found| text[found.range].to_owned()));
+        }
     }
     for value in in_settings {
         texts.extend(ordinary.forms_of(&value));

@@ -133,6 +133,9 @@ pub struct Situation {
     /// Whether the run has had a fault, or has faults throughout, such as a lossy network.
     #[serde(skip)]
     pub is_disturbed: bool,
+    /// Whether it is a [stress run](super::Stress).
+    #[serde(skip)]
+    pub is_stress: bool,
 }
 
 impl Situation {
@@ -219,6 +222,7 @@ impl Plan {
             host_format: self.host_format(),
             shared_start: self.shared_start(seed),
             has_durable_start,
+            is_stress: self.is_stress(seed),
             is_disturbed: self.churn.is_some() || self.network.conditions != Conditions::default(),
             ..Situation::default()
         }

@@ -90,11 +90,14 @@ impl fmt::Display for Strike {
 
 /// The sites at which a host must ask whether a fault strikes. Asking takes time, but changes nothing in a run.
 ///
-/// The sites of each kind fall into 64 groups by their hashes, and each group has a bit.
+/// The sites of each kind fall into groups by their hashes, and each group has a bit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct SiteSet([u64; SiteKind::COUNT]);
 
 impl SiteSet {
+    /// A further group of functions, which the host fills with those that are most worth a stall.
+    pub const PROMISING_FUNCTIONS: u64 = 1 << (u64::BITS - 1);
+
     /// Returns the set that has these groups of each of the kinds.
     #[must_use]
     pub fn new(kinds: &[SiteKind], groups: u64) -> Self {
@@ -112,7 +115,8 @@ impl SiteSet {
     /// Returns the bit of a site's group.
     #[must_use]
     pub fn group_of(site: &Site) -> u64 {
-        1 << (mix(hash(site)) % u64::from(u64::BITS))
+        let groups = if site.kind() == SiteKind::Function { u64::BITS - 1 } else { u64::BITS };
+        1 << (mix(hash(site)) % u64::from(groups))
     }
 
     /// Returns the bits of its groups of one kind.
@@ -121,10 +125,11 @@ impl SiteSet {
         self.0[kind as usize]
     }
 
-    /// Whether it has this site.
+    /// Whether it has this site. Any function that a host reports counts as promising.
     #[must_use]
     pub fn contains(&self, site: &Site) -> bool {
-        self.groups(site.kind()) & Self::group_of(site) != 0
+        let promising = if site.kind() == SiteKind::Function { Self::PROMISING_FUNCTIONS } else { 0 };
+        self.groups(site.kind()) & (Self::group_of(site) | promising) != 0
     }
 
     /// Returns the sites of both sets.

@@ -131,7 +131,7 @@ macro_rules! selections {
                 | Self::Clients(super::Clients { peers, .. }) => vec![peers],
                 Self::Nemesis(super::Nemesis { peers, lose_disks, .. }) => vec![peers, lose_disks],
                 Self::Heal | Self::Conditions(_) | Self::Set { .. } | Self::DropInFlight | Self::Wait => Vec::new(),
-                Self::HostFormat(_) | Self::FirstStart(_) | Self::Convergence(_) | Self::Retime(_) => Vec::new(),
+                Self::HostFormat(_) | Self::FirstStart(_) | Self::Convergence(_) | Self::Retime(_) | Self::Stress(_) => Vec::new(),
                 Self::Sessions { .. } | Self::FileSystem(_) | Self::EventLimit { .. } | Self::SharedStart { .. } => {
                     Vec::new()
                 }

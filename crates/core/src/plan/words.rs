@@ -10,7 +10,7 @@ pub const REQUEST: &str = " asked: ";
 
 /// The names of the entries that a reader of a trace can pass over, since they only set up or prolong the run.
 #[doc(hidden)]
-pub const SCAFFOLDING: [&str; 9] = [
+pub const SCAFFOLDING: [&str; 10] = [
     "retime",
     "wait",
     "await_ready",
@@ -20,6 +20,7 @@ pub const SCAFFOLDING: [&str; 9] = [
     "convergence",
     "event_limit",
     "shared_start",
+    "stress",
 ];
 
 /// The maximum number of peers that are listed individually.
@@ -114,6 +115,7 @@ impl Fault {
             Self::FileSystem(_) => "file_system",
             Self::HostFormat(_) => "host_format",
             Self::FirstStart(_) => "first_start",
+            Self::Stress(_) => "stress",
             Self::Convergence(_) => "convergence",
             Self::Retime(_) => "retime",
             Self::FinalReads(_) => "final_reads",
@@ -220,6 +222,7 @@ impl fmt::Display for Fault {
             Self::FinalReads(it) => write!(f, "the final reads begin, and have {} to succeed", span(it.within)),
             Self::HostFormat(version) => write!(f, "hosts follow the rules of format {version}"),
             Self::FirstStart(start) => write!(f, "the first start of hosts is {}", start.name()),
+            Self::Stress(stress) => write!(f, "a seed is {} a stress run", stress.name()),
             Self::Convergence(time) => write!(f, "updates have {} to spread before the final reads", span(*time)),
             Self::Retime(timing) => write!(f, "the run goes on with timing {}", timing.0),
             Self::EventLimit { events } => write!(f, "the run may have {events} events"),

@@ -4,7 +4,7 @@
 use rumormill_core::Duration;
 use rumormill_core::plan::{
     Clients, Fault, FaultKind, FileSystemModel, FinalReads, FirstStart, Intercept, Messages, NatKind, Nemesis, Peers,
-    SESSION_TIMEOUT, Timed, Trigger,
+    SESSION_TIMEOUT, Stress, Timed, Trigger,
 };
 use starlark::environment::GlobalsBuilder;
 use starlark::starlark_module;
@@ -222,6 +222,14 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
             anyhow::bail!("unknown first start \"{kind}\"; choose durable, fresh or mixed");
         };
         fault(Fault::FirstStart(start))
+    }
+
+    /// Chooses which seeds of a test of servers are stress runs: without a nemesis, and with many calls at once.
+    fn stress(when: &str) -> anyhow::Result<Data> {
+        let Some(&stress) = Stress::ALL.iter().find(|known| known.name() == when) else {
+            anyhow::bail!("unknown value \"{when}\" of stress(..); choose never, sometimes or always");
+        };
+        fault(Fault::Stress(stress))
     }
 
     /// Gives updates this time to spread before the final reads.

@@ -52,6 +52,8 @@ pub struct Scheduler {
     instant: Option<(u64, Rng)>,
     stickiness: f64,
     pub jitter: Option<Jitter>,
+    /// See [`Kernel::keep_switch_points`].
+    free_passes: u32,
     /// If set, they choose the next thread in place of the stickiness.
     pub priorities: Option<Priorities>,
     /// The thread that has just run, unless it has given up its turn.
@@ -86,6 +88,7 @@ impl Scheduler {
             instant: None,
             stickiness,
             jitter: None,
+            free_passes: 0,
             priorities: None,
             last: None,
             busy_until: 0,
@@ -279,7 +282,7 @@ impl Kernel {
     fn step(&mut self, guest: &mut dyn Guest, tid: Tid) -> Result<(), Stop> {
         // More events can arrive while a thread is late from its poll.
         let has_polled = self.threads[tid].unfinished.is_some_and(|it| it.progress.is_retry && calls::is_poll(it.call));
-        if has_polled && let Some(late) = self.draw_delay(Then::Retry) {
+        if has_polled && let Some(late) = self.draw_delay(Then::Retry, 0.0) {
             self.threads[tid].state = late;
             return Ok(());
         }

@@ -20,6 +20,8 @@ pub struct Addresses {
     spares: u32,
     /// The host that has this table, if it is at its spare address.
     moved: Option<u32>,
+    /// Whether a host's TCP segments to itself pass through the simulator, as those to other hosts do.
+    pub exposes_loopback: bool,
 }
 
 impl Addresses {

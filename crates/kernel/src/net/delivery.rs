@@ -40,7 +40,7 @@ impl Network {
         let from = SocketAddr::new(self.addresses.either(host, packet.is_v6(), is_from_spare), packet.source_port);
         let to =
             SocketAddr::new(self.addresses.either(self.host, packet.is_v6(), is_to_spare), packet.destination_port);
-        if self.is_shared() && self.is_own(from.ip()) {
+        if (self.is_shared() || self.addresses.exposes_loopback) && self.is_own(from.ip()) {
             let (from, to) = self.local_ends(&packet);
             self.looped.push_back((from, to, packet.body));
             self.deliver_looped(None);
@@ -101,6 +101,9 @@ impl Network {
         match self.addresses.host_of(to.ip()).filter(|_| !self.is_own(to.ip())) {
             Some(host) => self.emit_to(host, from, to, body),
             None if self.is_for_sharer(to, &body) => self.emit_to(self.host, from, to, body),
+            None if self.addresses.exposes_loopback && self.is_own(to.ip()) && matches!(body, Body::Segment(_)) => {
+                self.emit_to(self.host, from, to, body);
+            }
             None => self.looped.push_back((from, to, body)),
         }
     }

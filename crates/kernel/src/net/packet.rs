@@ -50,7 +50,9 @@ bitflags::bitflags! {
 }
 
 impl Packet {
-    pub(super) fn is_v6(&self) -> bool {
+    /// Whether its addresses are those of IPv6.
+    #[must_use]
+    pub fn is_v6(&self) -> bool {
         self.flags().contains(Addressing::V6)
     }
 
@@ -77,6 +79,37 @@ impl Packet {
     #[must_use]
     pub fn is_connect(&self) -> bool {
         matches!(self.body, Body::Segment(Segment { flag: Flag::Syn, .. }))
+    }
+
+    /// Whether it ends its sender's side of a TCP connection.
+    #[must_use]
+    pub fn is_close(&self) -> bool {
+        matches!(self.body, Body::Segment(Segment { flag: Flag::Fin | Flag::Reset, .. }))
+    }
+
+    /// Whether it repeats a TCP segment.
+    #[must_use]
+    pub fn is_retransmission(&self) -> bool {
+        matches!(self.body, Body::Segment(Segment { is_retransmission: true, .. }))
+    }
+
+    /// Whether it has data of a TCP connection.
+    #[must_use]
+    pub fn has_data(&self) -> bool {
+        matches!(&self.body, Body::Segment(segment) if !segment.data.is_empty())
+    }
+
+    /// Returns its source port and its destination port.
+    #[must_use]
+    pub const fn ports(&self) -> (u16, u16) {
+        (self.source_port, self.destination_port)
+    }
+
+    /// Makes a TCP segment reset its connection instead.
+    pub fn turn_into_reset(&mut self) {
+        if let Body::Segment(segment) = &mut self.body {
+            *segment = Segment::bare(segment.connection, Flag::Reset);
+        }
     }
 
     /// Returns its data of a TCP connection, if it has some that is sent for the first time.

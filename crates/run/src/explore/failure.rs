@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 
 use rumormill_core::Outcome;
-use rumormill_core::explanation::{Explanation, Names, SCREEN_LINES, WIDTH};
+use rumormill_core::explanation::{Explanation, Names, SCREEN_LINES, WIDTH, fit};
+use rumormill_core::plan::SERIALIZABLE;
 use rumormill_search::{Counterexample, Tally};
 use rumormill_trace::Violation;
 use serde::Serialize;
@@ -84,6 +85,13 @@ pub fn screen(
     error: Option<&str>,
     remark: &str,
 ) -> Vec<String> {
+    // The interleaving of a scenario is its whole explanation.
+    if violation.is_some_and(|violation| violation.property == SERIALIZABLE) {
+        let mut lines = fit(&format!("FAILED: {}", explanation.headline), WIDTH, 2);
+        lines.push(String::new());
+        lines.extend_from_slice(&explanation.interleaving);
+        return lines;
+    }
     let text = match violation {
         Some(violation) => explanation.names.in_violation(violation.text.trim()),
         None => error.unwrap_or_default().into(),
@@ -108,7 +116,12 @@ pub fn screen(
         None if is_in_headline => rest.into(),
         None => text.clone(),
     };
-    explanation.screen(&headline, &details, SCREEN_LINES - COMMAND_LINES)
+    let mut lines = explanation.screen(&headline, &details, SCREEN_LINES - COMMAND_LINES);
+    if !explanation.interleaving.is_empty() {
+        lines.push(String::new());
+        lines.extend_from_slice(&explanation.interleaving);
+    }
+    lines
 }
 
 /// Returns the part of a message's first line that a headline repeats. A sentence such as "Its last lines: .." is not

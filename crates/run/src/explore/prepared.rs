@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use rumormill_core::plan::{RECORD, SERIALIZABLE, TableFault};
+use rumormill_core::{Parameters, Value};
 use rumormill_experiment::{Experiment, Problem, Problems, ProgramKind};
 use rumormill_search::{Case, Counterexample, Search, Subject, TablePlan};
 use rumormill_sim::Settings;
@@ -91,6 +93,24 @@ fn checks_of_search(experiment: &Experiment, run_request: &RunRequest) -> Option
     Some(check)
 }
 
+/// Whether the search of a Compose file with tests begins with scenarios.
+fn wants_scenarios(parameters: &Parameters) -> bool {
+    let is_on = |name| parameters.flag(name).unwrap_or(false);
+    is_on("races") && is_on("nemesis") && parameters.text("fault").is_ok_and(str::is_empty)
+}
+
+/// Returns the scenarios of the tests' requests. Their runs differ from the `recording` only in the parameter `fault`.
+fn scenarios(recording: &Resolved, protocol: &dyn Runnable) -> Result<Vec<(TableFault, Resolved)>, Problem> {
+    let mut rows = Vec::new();
+    for fault in protocol.scenarios(&recording.settings()).map_err(Problem::new)? {
+        let mut row = recording.clone();
+        row.run_request.values.insert("fault".into(), fault.text.clone().into());
+        row.setup.parameters.0.insert("fault".into(), Value::Text(fault.text.clone()));
+        rows.push((fault, row));
+    }
+    Ok(rows)
+}
+
 impl Prepared {
     /// Prepares a search of these variants of the request's experiment.
     pub(crate) fn new(workbench: &Workbench, request: &SearchRequest, variants: Variants) -> Result<Self, Problems> {
@@ -110,11 +130,27 @@ impl Prepared {
         // harness is meant for random faults, so with one the rows leave half of the time to the seeds.
         let mut table_plan =
             TablePlan { rows: Vec::new(), shares_time: services.has_harness, unchecked: services.unchecked };
-        for fault in services.rows {
+        let with_fault = |text: &str| {
             let mut run_request = RunRequest { seed: first_seed, ..first.run_request.clone() };
-            run_request.values.insert("fault".into(), fault.text.clone().into());
-            let row =
-                Resolved::with_protocol(first.experiment.clone(), None, run_request, &workbench.registry, &*protocol)?;
+            run_request.values.insert("fault".into(), text.into());
+            Resolved::with_protocol(first.experiment.clone(), None, run_request, &workbench.registry, &*protocol)
+        };
+        let mut rows = Vec::new();
+        let mut basis = services.basis;
+        if checked.iter().any(|name| name == SERIALIZABLE) && wants_scenarios(&first.setup.parameters) {
+            if let Some(note) = workbench.registry.note {
+                note("recording the requests of the tests");
+            }
+            rows = scenarios(&with_fault(RECORD)?, &*protocol)?;
+            if rows.is_empty() {
+                basis.push("No request was raced, since your tests send none that writes by plain HTTP.".into());
+            }
+        }
+        for fault in services.rows {
+            let row = with_fault(&fault.text)?;
+            rows.push((fault, row));
+        }
+        for (fault, row) in rows {
             table_plan.rows.push((fault, row.settings()));
             // No seed gets this variant. It is kept so that a failure of the row can be saved.
             variants.add(row);
@@ -127,7 +163,7 @@ impl Prepared {
             protocol,
             checked,
             table_plan,
-            basis: services.basis,
+            basis,
             note: workbench.registry.note,
             unshrunk: Mutex::default(),
         })

@@ -20,7 +20,11 @@ impl Found {
     pub fn runs(&self) -> u64 {
         let passed_rows = self.rows().iter().filter(|row| row.failure.is_none()).count() as u64;
         let failed: u64 = self.causes.iter().map(|cause| cause.count).sum();
-        self.held + self.summary.branches + passed_rows + failed
+        self.held + self.summary.branches + passed_rows + self.passed_scenarios() + failed
+    }
+
+    fn passed_scenarios(&self) -> u64 {
+        self.table.as_ref().map_or(0, |table| table.scenarios.passed)
     }
 
     /// Formats the number of completed seeds and branches.
@@ -44,7 +48,10 @@ impl Found {
         }
         let runs = plural(self.runs(), "run");
         let seeds = self.completed_seeds();
-        let parts = if rows.is_empty() { seeds } else { format!("{all_rows}, and {seeds} with random faults") };
+        let mut parts = if rows.is_empty() { seeds } else { format!("{all_rows}, and {seeds} with random faults") };
+        if self.passed_scenarios() > 0 {
+            parts = format!("{} races, crashes and retries of requests; {parts}", self.passed_scenarios());
+        }
         if self.cancelled {
             format!("Interrupted, with no failure in {runs} ({parts})")
         } else if self.inconclusive.is_some() {
@@ -75,6 +82,7 @@ impl Found {
         {
             lines.push(format!("{} of {} creates were acknowledged", adds.succeeded, adds.invoked));
         }
+        lines.extend(self.table.iter().flat_map(|table| table.scenarios.lines()));
         lines.extend_from_slice(&self.basis);
         lines
     }

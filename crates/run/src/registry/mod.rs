@@ -201,6 +201,14 @@ pub trait Runnable: Send + Sync {
         crate::Services::default()
     }
 
+    /// Runs the tests of a Compose file with the settings of a [scenario](rumormill_core::plan::is_scenario), and returns
+    /// all scenarios of their requests.
+    #[doc(hidden)]
+    fn scenarios(&self, settings: &Settings) -> Result<Vec<rumormill_core::plan::TableFault>, String> {
+        let _ = settings;
+        Ok(Vec::new())
+    }
+
     /// Whether this is an external program that cannot generate client operations.
     fn lacks_workload(&self, parameters: &Parameters) -> bool {
         let _ = parameters;

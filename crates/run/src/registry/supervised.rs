@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
 use rumormill_core::chart::Chart;
 use rumormill_core::escape::shell_word;
-use rumormill_core::plan::{Fault, FileSystemModel, FinalReads, Plan, SharedStart};
+use rumormill_core::plan::{Fault, FileSystemModel, FinalReads, Plan, SharedStart, TableFault};
 use rumormill_core::property::Property;
 use rumormill_core::secrets::Masks;
 use rumormill_core::trace::Sink;
@@ -17,7 +17,7 @@ use rumormill_images::{Cache, Image};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::inquiry::{Answer, Inquiry};
 use rumormill_programs::lock_step::{TIMEOUT, intern};
-use rumormill_programs::requests;
+use rumormill_requests::Races;
 use rumormill_search::Subject;
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
@@ -49,6 +49,7 @@ struct Entry {
     /// The program as a failure is saved with it.
     program: Program,
     programs: Arc<Deployment>,
+    races: Arc<Races>,
     /// How the executables and the environment differ from the saved ones.
     changes: Vec<String>,
     warnings: Vec<String>,
@@ -175,7 +176,15 @@ impl<'a> Loader<'a> {
         self.secrets = secrets;
         let deployed = if program.kind == ProgramKind::Servers {
             let open: OpenImage<'_> = &mut |reference, folder| self.image(reference, folder);
-            Deployment::servers(installation.clone(), arguments, masks, folder, timeout, open, requests::new_client)
+            Deployment::servers(
+                installation.clone(),
+                arguments,
+                masks,
+                folder,
+                timeout,
+                open,
+                rumormill_requests::new_client,
+            )
         } else {
             rumormill_programs::maelstrom::deploy(program.command.clone(), arguments, folder, timeout)
         };
@@ -245,7 +254,7 @@ pub(super) fn load(
     if !saved.has_real_paths {
         program.arguments.insert(FIXED_PATHS.into(), true.into());
     }
-    Ok(Arc::new(Entry { program, programs, changes, warnings }))
+    Ok(Arc::new(Entry::new(program, programs, changes, warnings)))
 }
 
 /// The programs of a saved failure, with a record of the files that they use.
@@ -275,8 +284,7 @@ pub(super) fn load_recording(
         }
         images.insert(image.into(), hash);
     }
-    let protocol =
-        Arc::new(Entry { program, programs: Arc::clone(&programs), changes: Vec::new(), warnings: Vec::new() });
+    let protocol = Arc::new(Entry::new(program, Arc::clone(&programs), Vec::new(), Vec::new()));
     Ok(Recording { protocol, installation, programs, secrets: loader.secrets, images })
 }
 
@@ -306,6 +314,16 @@ fn no_fields(_: &dyn std::any::Any) -> Option<Tree> {
 }
 
 impl Entry {
+    fn new(program: Program, programs: Arc<Deployment>, changes: Vec<String>, warnings: Vec<String>) -> Self {
+        Self { program, races: Arc::new(Races::new(Arc::clone(&programs))), programs, changes, warnings }
+    }
+
+    fn config(&self, settings: &Settings) -> Result<Config, ParameterError> {
+        let config = self.programs.config(&settings.parameters)?;
+        self.races.attach(&config, settings);
+        Ok(config)
+    }
+
     fn chosen(&self, names: &[String]) -> Vec<Property<Supervised>> {
         checks::chosen(checks::all(self.programs.properties()), names)
     }
@@ -354,6 +372,12 @@ impl Runnable for Entry {
         }
     }
 
+    fn scenarios(&self, settings: &Settings) -> Result<Vec<TableFault>, String> {
+        let mut scenarios = Ok(Vec::new());
+        self.programs.on_supervisor(&mut || scenarios = self.races.scenarios(settings));
+        scenarios
+    }
+
     fn is_eventual(&self) -> bool {
         self.programs.is_eventual()
     }
@@ -361,6 +385,9 @@ impl Runnable for Entry {
     fn add_defaults(&self, plan: &mut Plan) {
         let recovery_time = if self.programs.needs_final_reads() { Some(FinalReads::WITHIN) } else { None };
         plan.add_machine_defaults(FileSystemModel::Default, recovery_time);
+        if self.programs.can_be_stressed() {
+            plan.add_stress_runs();
+        }
         share_start(plan);
         // Services without a test harness start alike in every seed, so that only the faults differ.
         if self.programs.is_plain() && plan.shared_start(0).is_none() {
@@ -375,8 +402,8 @@ impl Runnable for Entry {
     }
 
     fn inquire(&self, settings: Settings, checks: &[String], inquiry: Inquiry) -> Result<Answer, String> {
-        let config = self.programs.config(&settings.parameters).map_err(|error| error.to_string())?;
         let settings = self.settings(&settings.parameters.clone(), settings);
+        let config = self.config(&settings).map_err(|error| error.to_string())?;
         inquire(config, settings, &Checks::new(self.chosen(checks)), inquiry)
     }
 
@@ -410,13 +437,15 @@ impl Runnable for Entry {
     }
 
     fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError> {
-        let programs = Arc::clone(&self.programs);
+        let (programs, races) = (Arc::clone(&self.programs), Arc::clone(&self.races));
         let settings = self.settings(parameters, settings);
-        rerunning::<Supervised>(
-            move |parameters| programs.config(parameters).map(Config::reusing),
-            settings,
-            self.masks(),
-        )
+        let of_run = settings.clone();
+        let configure = move |parameters: &Parameters| {
+            let config = programs.config(parameters)?.reusing();
+            races.attach(&config, &of_run);
+            Ok(config)
+        };
+        rerunning::<Supervised>(configure, settings, self.masks())
     }
 
     fn masks(&self) -> Masks {
@@ -445,8 +474,8 @@ impl Runnable for Entry {
         checked: Checked<'_>,
     ) -> Result<Box<dyn Simulated>, SimulateError> {
         let checks = Checks { exactly_from: checked.exactly_from, ..Checks::new(self.chosen(checked.names)) };
-        let config = self.programs.config(parameters)?;
         let settings = self.settings(parameters, settings);
+        let config = self.config(&settings)?;
         Ok(match sink {
             None => Box::new(Simulation::<Supervised>::checked_only(config, settings, &checks)?),
             Some(sink) => Box::new(Simulation::<Supervised, _>::checked(config, settings, &checks, BoxedSink(sink))?),
@@ -459,7 +488,8 @@ impl Runnable for Entry {
 
     fn subject(&self, names: &[String]) -> Option<Subject> {
         let [for_config, for_audit, for_home, for_traits] = [&self.programs; 4].map(Arc::clone);
-        let subject = Subject::new(self.chosen(names))
+        let races = Arc::clone(&self.races);
+        let mut subject = Subject::new(self.chosen(names))
             .configured_by(
                 move |parameters| for_config.config(parameters).map(Config::reusing),
                 &self.programs.properties(),
@@ -472,8 +502,14 @@ impl Runnable for Entry {
             .hiding_idle_steps()
             .with_gauge(|host| host.as_any().downcast_ref().map_or(0, Supervised::work))
             .with_code_guidance(self.programs.code_guidance())
+            .with_scenarios::<Supervised>(
+                move |config, settings| races.attach(config, settings),
+                |host| host.downcast_ref::<Supervised>()?.judgement(),
+            )
             .with_host_traits(move |host| for_traits.traits_of(host))
             .with_waits(|host| host.downcast_ref::<Supervised>()?.waits());
+        let programs = Arc::clone(&self.programs);
+        subject.interleaving = Some(Arc::new(move |passages| rumormill_requests::interleaving(&programs, passages)));
         Some(subject)
     }
 

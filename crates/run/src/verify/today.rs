@@ -5,7 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
-use rumormill_core::plan::Round;
+use rumormill_core::plan::{Round, is_scenario};
 use rumormill_experiment::{Experiment, Gallery, Problem, Problems, Program, Values};
 use serde_json::Value;
 
@@ -186,9 +186,16 @@ fn with_current_host_names(fault: &str, saved: Option<&Program>, current: Option
 
 /// Reduces the fault table to the row without faults and the rows that hit the same services as `fault`.
 fn keep_related_rows(prepared: &mut Prepared, fault: &str) {
+    let rows = &mut prepared.table_plan.rows;
+    if is_scenario(fault) {
+        let is_named = |route: &String| fault.contains(&format!("{route} #"));
+        rows.retain(|(other, _)| other.round == Round::Requests && other.services.iter().all(is_named));
+        return;
+    }
     let mut services = host_names(prepared.protocol.program());
     services.retain(|service| hits(fault, service));
-    prepared.table_plan.rows.retain(|(other, _)| match other.round {
+    rows.retain(|(other, _)| match other.round {
+        Round::Requests => false,
         Round::Calm => !fault.is_empty(),
         Round::Pairs => services.len() > 1 && services.iter().all(|service| other.services.contains(service)),
         _ => services.iter().any(|service| other.services.contains(service)),

@@ -2,6 +2,7 @@
 
 use rumormill_check::workload::RECOVERS;
 use rumormill_core::coverage::Probe;
+use rumormill_core::plan::SERIALIZABLE;
 use rumormill_sim::evidence::{self, Inconclusive, Summary, Witnessed};
 
 use crate::corpus::Corpus;
@@ -99,8 +100,12 @@ impl Merged {
         if self.witnessed.is_known(RECOVERS) && !names.contains(&RECOVERS) {
             names.push(RECOVERS);
         }
+        // Only a scenario checks this one.
+        if self.table.as_ref().is_none_or(|table| table.scenarios.passed == 0) {
+            names.retain(|name| *name != SERIALIZABLE);
+        }
         for name in names {
-            if self.witnessed.is_seen(name) {
+            if name == SERIALIZABLE || self.witnessed.is_seen(name) {
                 self.summary.properties.push(name);
             } else {
                 self.summary.vacuous.push(name);

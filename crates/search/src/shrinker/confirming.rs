@@ -73,6 +73,11 @@ impl<'a> Confirmation<'a> {
             return Ok(self.nondeterminism(failed.settings.seed, &failed.settings));
         }
 
+        // A scenario has one fault, and at most two requests.
+        if report.unserializable().is_some() {
+            return Ok(Finding::Counterexample(Counterexample::of(subject, failed.settings, report, &|| false).into()));
+        }
+
         (self.search.progress)(Progress::Shrinking { tries: 0, settings: &failed.settings, report: &report });
         let mut shrinker = self.shrinker(&failed, &replay, report);
         let names = names_of(&replay.shards);

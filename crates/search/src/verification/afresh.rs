@@ -6,10 +6,11 @@
 use std::sync::OnceLock;
 
 use rumormill_check::workload::RECOVERS;
+use rumormill_core::plan::SERIALIZABLE;
 use rumormill_sim::{Report, Settings};
 
 use crate::part::Failed;
-use crate::{Case, Findings, Gap, Part, Progress, Search, Subject, rounds};
+use crate::{Case, Findings, Gap, Part, Progress, Scenarios, Search, Subject, rounds};
 
 /// The new search tries this many times the seeds that it took to find the failure, within the usual work.
 const SEEDS_FACTOR: u64 = 4;
@@ -78,8 +79,11 @@ pub(super) fn search(
 ) -> (Subject, Verdict) {
     let same_finding = OnceLock::new();
     let seeds_wanted = case.map_or(0, |case| case.settings().seed).saturating_mul(SEEDS_FACTOR);
+    // No random fault can show the failure of a scenario.
+    let is_scenario = case.and_then(Case::violated) == Some(SERIALIZABLE);
+    let last_seed = if is_scenario { 0 } else { seeds_wanted.max(USUAL_SEEDS) };
     let search = Search {
-        seeds: 1..=seeds_wanted.max(USUAL_SEEDS),
+        seeds: 1..=last_seed,
         seeds_min: Some(seeds_wanted.clamp(FEW_SEEDS, USUAL_SEEDS)),
         tries_all_seeds: true,
         // The search stays in this process. A child that runs all of it would not report each new finding.
@@ -130,6 +134,10 @@ fn judge(search: &Search<'_>, case: Option<&Case>, mut part: Part) -> Verdict {
         failures += cause.count;
     }
 
+    if violated == Some(SERIALIZABLE) {
+        return judge_scenarios(part.table.unwrap_or_default().scenarios, other_findings);
+    }
+
     let findings = search.merge(vec![part]);
     let passes = findings.summary.seeds + findings.summary.branches;
     if findings.summary.seeds == 0 || failures > passes {
@@ -141,6 +149,17 @@ fn judge(search: &Search<'_>, case: Option<&Case>, mut part: Part) -> Verdict {
     }
     let rows = findings.table.map_or(0, |table| table.rows.len() as u64);
     Verdict::Passes { runs: passes + rows, other_findings }
+}
+
+/// Judges the scenarios of a failure's routes, of which none has that failure.
+fn judge_scenarios(scenarios: Scenarios, other_findings: Vec<String>) -> Verdict {
+    if let Some(route) = scenarios.unread.first().or(scenarios.skipped.first()) {
+        return Verdict::Doubt(format!("{route} could not be judged; `explore` says why"));
+    }
+    if scenarios.passed == 0 {
+        return Verdict::Doubt("its requests have not been sent again; restore the tests that send them".into());
+    }
+    Verdict::Passes { runs: scenarios.passed, other_findings }
 }
 
 /// Says why the runs that have passed could not have shown the saved failure, if that is so.

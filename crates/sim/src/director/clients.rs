@@ -1,5 +1,7 @@
 //! Closed-loop clients: each has at most one operation in flight.
 
+use std::ops::RangeInclusive;
+
 use rumormill_core::Rng;
 use rumormill_core::plan::Clients;
 use rumormill_core::time::nanos;
@@ -12,6 +14,39 @@ const AIMED_CHANCE: f64 = 0.5;
 
 /// The longest think time of a branch lies between 1/150 and 1/5 of the clients' duration.
 const THINK_TIME: [u64; 2] = [150, 5];
+
+/// A client of a stress run makes as many calls as the plan has time for, within these bounds.
+const STRESS_CALLS: RangeInclusive<u64> = 20..=100;
+
+/// The bounds of its longest think time, in nanoseconds.
+const STRESS_THINK_TIME: [u64; 2] = [10_000, 2_000_000];
+
+/// The further calls that a refusal earns. Most refusals under load are conflicts, and races show where calls conflict.
+const CALLS_PER_CONFLICT: u64 = 3;
+
+/// How many times its own calls a stress run can earn.
+const EARNINGS_MAX: u64 = 2;
+
+/// The calls that a stress run may still make. Without pauses, its time would allow far too many.
+#[derive(Clone, Copy)]
+struct Allowance {
+    calls: u64,
+    /// Those that it can still earn.
+    earnable: u64,
+    /// Whether the latest reply was a success. A service that refuses every call has no conflicts.
+    has_just_succeeded: bool,
+}
+
+impl Allowance {
+    fn on_reply(&mut self, is_success: Option<bool>) {
+        if is_success == Some(false) && self.has_just_succeeded {
+            let earned = self.earnable.min(CALLS_PER_CONFLICT);
+            self.earnable -= earned;
+            self.calls += earned;
+        }
+        self.has_just_succeeded = is_success == Some(true);
+    }
+}
 
 /// Calls without pauses between them, which a choice asks for.
 #[derive(Clone, Copy)]
@@ -54,6 +89,10 @@ pub(super) struct ActiveClients {
     peers: Vec<u32>,
     /// Whether the peers are client programs, each of which performs one call at a time.
     are_programs: bool,
+    /// Whether they belong to a [stress run](rumormill_core::plan::Stress).
+    pub(super) is_stress: bool,
+    /// Set from the first call of such a run.
+    allowance: Option<Allowance>,
     /// The longest pause between two calls of a client, drawn once per seed.
     think_time_max: u64,
     clients: Vec<Client>,
@@ -68,6 +107,8 @@ impl ActiveClients {
     pub(super) fn new(clients: &Clients, from: u64, seed: u64, peers: u32, are_programs: bool) -> Self {
         Self {
             are_programs,
+            is_stress: false,
+            allowance: None,
             from,
             until: from + nanos(clients.duration),
             duration: nanos(clients.duration),
@@ -109,7 +150,9 @@ impl ActiveClients {
     fn reschedule_idle_clients(&mut self, time: u64) {
         for client in &mut self.clients {
             if client.pending.is_none() {
-                client.next_call = time.max(self.from) + self.rng.below(self.think_time_max);
+                // The first calls of a stress run meet, since some races need a server that has had no call yet.
+                let pause = if self.is_stress { 0 } else { self.rng.below(self.think_time_max) };
+                client.next_call = time.max(self.from) + pause;
             }
         }
     }
@@ -137,13 +180,25 @@ impl ActiveClients {
         run_view: &dyn RunView,
         call: &mut dyn FnMut(u32, &mut Rng) -> Result<u64, NoOperations>,
     ) -> Result<(), NoOperations> {
-        if let Some(mean) = run_view.think_time() {
-            self.think_time_max = nanos(mean).saturating_mul(2).max(1);
+        if self.allowance.is_none() {
+            if let Some(mean) = run_view.think_time() {
+                self.think_time_max = nanos(mean).saturating_mul(2).max(1);
+            }
+            if self.is_stress {
+                self.begin_stress();
+            }
         }
         for index in 0..self.clients.len() {
             let next_call = self.clients[index].next_call;
             if next_call > time || next_call >= self.until {
                 continue;
+            }
+            if let Some(allowance) = &mut self.allowance {
+                let Some(calls) = allowance.calls.checked_sub(1) else {
+                    self.until = time;
+                    break;
+                };
+                allowance.calls = calls;
             }
             match self.draw_callee(index) {
                 Some(peer) if run_view.is_up(peer) => {
@@ -156,6 +211,16 @@ impl ActiveClients {
             }
         }
         Ok(())
+    }
+
+    /// Trades the planned think time for a short one and an allowance. The run still lasts as long as planned, so a
+    /// service that works through a backlog has as much time for it as in any other run.
+    fn begin_stress(&mut self) {
+        let planned = 2 * self.duration / self.think_time_max.max(1);
+        let calls = planned.clamp(*STRESS_CALLS.start(), *STRESS_CALLS.end()) * self.clients.len() as u64;
+        self.allowance = Some(Allowance { calls, earnable: EARNINGS_MAX * calls, has_just_succeeded: false });
+        let [shortest, longest] = STRESS_THINK_TIME;
+        self.think_time_max = log_uniform(&mut self.rng, shortest, longest).min(self.think_time_max);
     }
 
     /// Draws the peer that the client at `index` calls next, and counts the call as one of the burst.
@@ -179,8 +244,11 @@ impl ActiveClients {
     }
 
     /// Schedules the next call of the client whose call `id` has ended.
-    pub(super) fn completed(&mut self, time: u64, id: u64) {
+    pub(super) fn completed(&mut self, time: u64, id: u64, is_success: Option<bool>) {
         if let Some(client) = self.clients.iter_mut().find(|client| client.pending == Some(id)) {
+            if let Some(allowance) = &mut self.allowance {
+                allowance.on_reply(is_success);
+            }
             let pause = if self.burst.is_some() { 0 } else { self.rng.below(self.think_time_max) };
             *client = Client::idle_until(time + 1 + pause);
         }
@@ -198,4 +266,19 @@ fn calls_outlast_faults_that_end_early_by_as_much_as_planned() {
     };
     // The faults were planned for four seconds.
     assert_eq!([until(7, 1), until(4, 1), until(3, 2), until(1, 2)], [4, 1, 2, 1]);
+}
+
+#[test]
+fn only_refusals_among_successes_earn_calls_and_only_up_to_a_limit() {
+    let calls_after = |replies: &[Option<bool>]| {
+        let mut allowance = Allowance { calls: 0, earnable: 7, has_just_succeeded: false };
+        for reply in replies {
+            allowance.on_reply(*reply);
+        }
+        allowance.calls
+    };
+    let (success, refusal) = (Some(true), Some(false));
+    assert_eq!(calls_after(&[refusal, refusal, success, None, refusal]), 0);
+    assert_eq!(calls_after(&[success, refusal, refusal]), CALLS_PER_CONFLICT);
+    assert_eq!(calls_after(&[success, refusal].repeat(5)), 7);
 }

@@ -72,6 +72,7 @@ pub(crate) struct Declared {
     /// The arguments of `http_client(..)`, which say what our own client is to send.
     pub requests: Option<serde_json::Value>,
     pub test: Test,
+    pub har: Option<DeclaredHar>,
     /// Whether its health check asks for a role, and so counts only at its first start.
     pub role_check: bool,
     pub restart: Restart,
@@ -135,6 +136,16 @@ pub(crate) struct Declared {
     /// The real files that `files` names.
     #[serde(skip)]
     pub copies: Copies,
+}
+
+/// A HAR file, whose requests a host sends in scenarios.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DeclaredHar {
+    /// Its path, from the experiment's folder.
+    pub file: String,
+    /// The host and the port to which each published port leads.
+    pub ports: BTreeMap<String, (String, u16)>,
 }
 
 /// Another host, all of whose volumes and bind mounts a host has too.

@@ -87,8 +87,6 @@ pub(crate) struct HostSpec {
     pub is_root: bool,
     pub is_client: bool,
     pub has_jitter: bool,
-    /// See [`Deployment::with_former_switch_points`].
-    pub former_switch_points: usize,
     /// Whether a search records the [code](crate::code_coverage) that it reaches.
     pub is_covered: bool,
     /// Whether its random choices depend on their times, and not on their order.
@@ -262,7 +260,6 @@ impl Deployment {
             is_root: declared.container.is_some() || declared.user()? == accounts::ROOT,
             is_client: declared.client,
             has_jitter: self.code.is_some(),
-            former_switch_points: self.former_switch_points,
             is_covered: self.code_coverage.is_on() && declared.is_under_test(),
             draws_by_time: self.hazards.is_some(),
             policy: declared.policy(self.workload.is_none() && !self.are_nodes()),
@@ -285,7 +282,9 @@ impl Deployment {
         Ok(())
     }
 
-    fn shared_addresses(&self) -> Addresses {
+    /// Returns the addresses of the hosts, of which some may share theirs.
+    #[must_use]
+    pub fn shared_addresses(&self) -> Addresses {
         if self.declared.iter().all(|host| host.network_owner.is_none()) {
             return self.addresses.clone();
         }

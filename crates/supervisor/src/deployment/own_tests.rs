@@ -110,7 +110,9 @@ impl Deployment {
         if may_crash && !servers.is_empty() { servers } else { hosts }
     }
 
-    pub(super) fn may_be_killed(&self, number: u32) -> bool {
+    /// Whether a host's own settings allow that it is killed.
+    #[must_use]
+    pub fn may_be_killed(&self, number: u32) -> bool {
         self.declared(number).crashes != Some(false)
     }
 

@@ -36,6 +36,7 @@ pub(crate) struct Workload {
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Mix {
     seed: u64,
+    is_stress: bool,
     pub think_time: Option<Duration>,
 }
 
@@ -94,10 +95,12 @@ impl Workload {
     }
 
     /// A mistake in the file is reported with the first call, which draws the mix again.
-    pub fn mix(&self, seed: u64) -> Mix {
-        let seconds = self.own.as_ref().and_then(|own| lock(&own.script).ask(&json!(["choose_mix", seed])).ok()?);
+    pub fn mix(&self, seed: u64, is_stress: bool) -> Mix {
+        let seconds =
+            self.own.as_ref().and_then(|own| lock(&own.script).ask(&json!(["choose_mix", seed, is_stress])).ok()?);
         Mix {
             seed,
+            is_stress,
             think_time: seconds.map(Duration::from_secs_f64).or(self.is_of_requests.then_some(REQUESTS_THINK_TIME)),
         }
     }
@@ -108,7 +111,8 @@ impl Workload {
             return Ok(ClientCall { id, operation: json!({ "f": "add", "value": id }) }.to_string());
         }
         let Some(own) = &self.own else { return Ok(self.models[0].1.draw(rng, id)) };
-        let operation: Value = lock(&own.script).ask(&json!(["operation", mix.seed, rng.next_u64(), id]))?;
+        let operation: Value =
+            lock(&own.script).ask(&json!(["operation", mix.seed, rng.next_u64(), id, mix.is_stress]))?;
         Ok(match self.models.iter().find(|(name, _)| operation == *name) {
             Some((_, model)) => model.draw(rng, id),
             None => ClientCall { id, operation }.to_string(),

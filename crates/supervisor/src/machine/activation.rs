@@ -70,6 +70,8 @@ pub(crate) enum Cause {
     Order(String),
     /// Ends a [shared start](crate::reuse::shared_start).
     Reseed(u64),
+    /// Lets the threads of a host in a stress run be late, and lose their turns at locks, in a way that this seed draws.
+    Interleave(u64),
     /// The host has gone down, and its next life needs the remains.
     End,
 }
@@ -136,7 +138,7 @@ impl Hash for Cause {
                 }
             }
             Self::Order(order) => order.hash(state),
-            Self::Reseed(seed) => seed.hash(state),
+            Self::Reseed(seed) | Self::Interleave(seed) => seed.hash(state),
             Self::Job(job) => job.hash(state),
             Self::KillJobs(purposes) => purposes.hash(state),
             Self::Signal(signal) => signal.hash(state),

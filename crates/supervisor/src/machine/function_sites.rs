@@ -1,6 +1,7 @@
 //! Makes the functions of a server's executables sites, so that a thread can stall between two system calls.
 //!
-//! The kernel hears of a breakpoint only if a fault strikes there. So a run is the same whichever functions are watched.
+//! The kernel hears of such a breakpoint only if a fault strikes there. So a run is the same whichever functions are
+//! watched. The breakpoints that a stress run has at locks are different: each is a switch point for the scheduler.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +10,7 @@ use rumormill_core::plan::SiteSet;
 use rumormill_kernel::linux::{Completion, Guest, Step, Tid, Tracer};
 
 use super::guest::Running;
+use crate::tracer::Function;
 
 /// How many visits of a function are reported, before its breakpoints are removed. Some have millions.
 const VISITS_MAX: u32 = 12;
@@ -31,10 +33,10 @@ impl FunctionSites {
     }
 
     /// Counts a visit, and returns whether it is to be reported.
-    fn count(&mut self, site: &Site) -> bool {
-        let visits = self.visits.entry(site.clone()).or_default();
+    fn count(&mut self, function: &Function) -> bool {
+        let visits = self.visits.entry(function.site.clone()).or_default();
         *visits += 1;
-        *visits <= VISITS_MAX && self.groups & SiteSet::group_of(site) != 0
+        *visits <= VISITS_MAX && self.groups & function.groups != 0
     }
 }
 
@@ -49,20 +51,23 @@ impl Running<'_> {
         if groups != 0 {
             self.processes.real().break_at_functions(thread, groups, edition)?;
         }
+        if let Some(choice) = self.program.locks {
+            self.processes.real().break_at_locks(thread, choice)?;
+        }
         loop {
             let (step, place) = self.processes.resume(thread, completion, &mut self.program.time)?;
-            let is_at_breakpoint = matches!(step, Step::SwitchPoint { .. });
-            let Some(site) = is_at_breakpoint.then(|| self.processes.real().function_at(thread)).flatten() else {
+            if !matches!(step, Step::SwitchPoint { .. }) {
                 return Ok((step, place));
-            };
+            }
             completion = Completion::Unchanged;
             // A child of `vfork` has whatever breakpoints its parent had.
             if self.processes.real().borrows_memory(thread) {
                 continue;
             }
-            if !self.program.functions.count(&site) {
+            let Some(function) = self.processes.real().function_at(thread) else { return Ok((step, place)) };
+            if !self.program.functions.count(&function) {
                 self.processes.remove_switch_point(thread);
-            } else if let Some(strike) = self.visit(&site) {
+            } else if let Some(strike) = self.visit(&function.site) {
                 return Ok((Step::Struck(strike), place));
             }
         }

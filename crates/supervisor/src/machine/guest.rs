@@ -19,7 +19,7 @@ use crate::inquiry::Output;
 use crate::peer::inspect::Watch;
 use crate::reuse::divergence::Mark;
 use crate::reuse::tape::Processes;
-use crate::tracer::Time;
+use crate::tracer::{LockChoice, Time};
 
 /// The maximum length of a line of output, and of all output in one life of a host.
 const LINE_BYTES_MAX: usize = 16 << 20;
@@ -54,6 +54,8 @@ pub(crate) struct Program {
     /// Where the processes have stood whose failures are not judged yet.
     pub ends: BTreeMap<Pid, Place>,
     pub functions: FunctionSites,
+    /// Set once its threads [interleave](super::activation::Cause::Interleave).
+    pub locks: Option<LockChoice>,
     pub preemption: Preemption,
 }
 

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use nix::libc;
+use rumormill_core::behaviour::Behaviours;
 use rumormill_core::facts::Symptom;
 use rumormill_kernel::linux::{Call, Completion, Guest, Pid, REPORT_STREAM, Step, Stop, Tid, Tracer};
 
@@ -83,8 +84,8 @@ impl Request {
 pub(crate) struct Harness {
     pub code: Arc<Code>,
     pub role: Role,
-    /// The run ignores the code's switch points from this index on.
-    pub switch_points_max: usize,
+    /// The run ignores the switch points that need other behaviours than these.
+    pub behaviours: Behaviours,
     pub orders: VecDeque<u8>,
     /// What each start of the program reads first.
     first_orders: Vec<u8>,
@@ -115,7 +116,7 @@ impl Harness {
         Self {
             code,
             role,
-            switch_points_max: usize::MAX,
+            behaviours: Behaviours::OF_TODAY,
             orders: Default::default(),
             first_orders: Vec::new(),
             restart: None,
@@ -133,7 +134,7 @@ impl Harness {
         let first_orders =
             if self.first_orders.is_empty() { self.orders.clone().into() } else { self.first_orders.clone() };
         *self = Self {
-            switch_points_max: self.switch_points_max,
+            behaviours: self.behaviours,
             orders: first_orders.clone().into(),
             first_orders,
             ..Self::new(Arc::clone(&self.code), self.role)
@@ -154,6 +155,10 @@ impl Harness {
     pub fn note_wait(&mut self, thread: Tid, is_spurious: bool) {
         self.woken_spuriously.retain(|other| *other != thread);
         self.woken_spuriously.extend(is_spurious.then_some(thread));
+    }
+
+    fn has_switch_point(&self, index: usize) -> bool {
+        self.code.switch_points[index].needs.is_none_or(|behaviour| self.behaviours.has(behaviour))
     }
 
     /// Describes a step with which a thread meets another in one function, since that is how a race shows.
@@ -206,7 +211,7 @@ impl Running<'_> {
             let step = waiting.take().unwrap_or_else(|| self.resume_process(thread, completion));
             let (call, request) = match step {
                 Step::Call(call) if let Some(request) = Request::of(call) => (call, request),
-                Step::SwitchPoint { index, .. } if index >= harness.switch_points_max => {
+                Step::SwitchPoint { index, .. } if !harness.has_switch_point(index) => {
                     self.processes.remove_switch_point(thread);
                     completion = Completion::Unchanged;
                     continue;

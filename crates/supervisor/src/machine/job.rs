@@ -23,8 +23,10 @@ pub struct Job {
     pub command: Vec<String>,
 }
 
+/// Why a command runs beside the host's own.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Purpose {
+    /// It prepares the host's files.
     Setup,
     /// It tests whether the host is ready.
     Probe,
@@ -36,11 +38,13 @@ pub enum Purpose {
     PostStart,
     /// A command of a test template, with the id of its call.
     Test(u64),
+    /// `rumormill debug` has asked for it.
     Debugging,
     /// The tests that a team has.
     TeamTests,
 }
 
+/// How such a command has ended.
 #[derive(Clone)]
 pub enum JobEnd {
     /// With its code as a shell reports it.

@@ -25,6 +25,9 @@ impl Supervised {
     pub(crate) fn boot(&mut self, cx: &mut Context<'_, Self>, order: Option<String>) {
         cx.show_name(self.name(cx.config));
         self.lives = Arc::downgrade(&cx.config.lives);
+        if let Some((workload, seed)) = cx.config.deployment.workload.as_ref().zip(cx.config.seed.get()) {
+            cx.config.mix.get_or_init(|| workload.mix(*seed, cx.situation().is_stress));
+        }
         self.begin_startup(cx);
         self.set_has_left(cx.config, self.has_finished(cx.config));
         self.roles = roles::cast(cx.config, self.number);
@@ -72,6 +75,10 @@ impl Supervised {
         boot.situation.timing = Timing::default();
         boot.situation.clock_setback = 0;
         boot.situation.is_disturbed = false;
+        // A stress run shares its start with other runs, and interleaves only after it.
+        let is_under_test =
+            !cx.config.deployment.are_nodes() && cx.config.deployment.declared(self.number).is_under_test();
+        self.awaits_interleaving = std::mem::take(&mut boot.situation.is_stress) && is_under_test;
         if cx.config.deployment.traits_of(self.number).keeps_files || cx.config.intact_host == Some(self.number) {
             boot.situation.ending = Ending::Kill;
         }

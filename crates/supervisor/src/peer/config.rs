@@ -14,7 +14,7 @@ use super::traffic::Traffic;
 use crate::deployment::workload::Mix;
 use crate::deployment::{Deployment, HostSpec};
 use crate::reuse::lives::Lives;
-use crate::{NodeCluster, lock};
+use crate::{NodeCluster, Script, lock};
 
 /// The default of [`Config::stay`].
 const STAY: Duration = Duration::from_secs(30);
@@ -48,6 +48,8 @@ pub struct Config {
     pub(crate) is_trial: bool,
     /// Whether that trial is of the HTTP requests.
     pub(crate) is_rehearsal: bool,
+    /// Set if the run plays a [scenario](crate::roles::scripted).
+    pub(crate) script: OnceLock<Arc<dyn Script>>,
     /// The host that is being debugged.
     pub(crate) watch: Option<(u32, Arc<Watch>)>,
     last_id: AtomicU64,
@@ -74,6 +76,7 @@ impl Config {
             stay: STAY,
             is_trial: false,
             is_rehearsal: false,
+            script: OnceLock::new(),
             hazards: deployment.hazards,
             deployment,
             hosts,
@@ -106,7 +109,8 @@ impl Config {
         &self.hosts[number as usize - 1].name
     }
 
-    pub(crate) fn are_all_ready(&self) -> bool {
+    /// Whether all hosts have got ready for the first time.
+    pub fn are_all_ready(&self) -> bool {
         lock(&self.progress).iter().all(|progress| *progress >= Progress::Ready)
     }
 

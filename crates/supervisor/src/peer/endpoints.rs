@@ -70,12 +70,15 @@ impl Supervised {
     pub(super) fn route(&self, cx: &Cx<'_>, packets: &mut Vec<(u32, Packet)>) {
         let config = cx.config;
         packets.retain(|(to, _)| config.deployment.are_connected(self.number, *to));
-        for (to, packet) in packets {
+        for (to, packet) in packets.iter_mut() {
             if self.is_behind_nat(config) {
                 packet.translate(false, config.has_moved(*to));
             }
             *to = self.receiver_in_shared_network(config, *to, packet).unwrap_or(*to);
             self.record_traffic(cx, *to, packet);
+        }
+        if let Some(script) = config.script.get() {
+            packets.retain_mut(|(to, packet)| script.passes(self.number, *to, packet));
         }
     }
 

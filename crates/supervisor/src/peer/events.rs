@@ -31,6 +31,15 @@ impl From<Packet> for Message {
 }
 
 impl Message {
+    /// Returns the packet that it is, unless it is a message between Maelstrom nodes.
+    #[must_use]
+    pub const fn packet(&self) -> Option<&Packet> {
+        match &self.0 {
+            Body::Packet(packet) => Some(packet),
+            Body::Json(..) => None,
+        }
+    }
+
     /// See [`Packet::with_masks`].
     #[must_use]
     pub fn with_masks(self, masks: &Masks) -> Self {

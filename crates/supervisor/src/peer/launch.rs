@@ -2,7 +2,7 @@
 
 use rumormill_core::assertions::ASSERTIONS;
 use rumormill_core::facts::ClientCall;
-use rumormill_core::plan::Servers;
+use rumormill_core::plan::{SERIALIZABLE, Servers};
 use rumormill_core::property::Property;
 use rumormill_core::{Duration, Init, Launch, ParameterError, Parameters, Rng};
 
@@ -16,10 +16,7 @@ impl Launch for Supervised {
     }
 
     fn init(config: &Config, Init { seat, rng, .. }: Init) -> Self {
-        let seed = *config.seed.get_or_init(|| rng.clone().next_u64());
-        if let Some(workload) = &config.deployment.workload {
-            config.mix.get_or_init(|| workload.mix(seed));
-        }
+        config.seed.get_or_init(|| rng.clone().next_u64());
         Self::new(seat.peerid, rng)
     }
 
@@ -81,6 +78,12 @@ impl Deployment {
         let about = "no assertion of a program fails, and no command of a test template";
         let assertions = Property::reported(ASSERTIONS, about, |host: &Supervised| host.assertions.failure.clone());
         // An assertion says more than the exit that follows it.
-        self.hazards.map(|_| assertions).into_iter().chain([no_error]).chain(history).collect()
+        let mut properties =
+            Vec::from_iter(self.hazards.map(|_| assertions).into_iter().chain([no_error]).chain(history));
+        if self.has_scenarios() {
+            let about = "races, crashes and retries of the tests' requests end as some serial order of them does";
+            properties.push(Property::reported(SERIALIZABLE, about, |host: &Supervised| host.verdict.clone()?.err()));
+        }
+        properties
     }
 }

@@ -77,8 +77,7 @@ impl Supervised {
         let usual = &cx.config.deployment.usual(self.number).ports;
         let high = |ports: &[u16]| ports.iter().filter(|port| **port >= FIRST_EPHEMERAL).count();
         let has_moved = |port: u16| port >= FIRST_EPHEMERAL && high(&self.ports) >= high(usual);
-        let closed = usual.iter().copied().find(|port| !self.ports.contains(port) && !has_moved(*port));
-        closed.filter(|_| self.is_always_watched(cx))
+        usual.iter().copied().find(|port| !self.ports.contains(port) && !has_moved(*port))
     }
 
     /// Fails the run, and says so in the note of this name. `why` continues the sentence after the host's name.

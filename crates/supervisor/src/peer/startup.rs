@@ -145,7 +145,8 @@ impl Supervised {
 
     /// Returns a port for which the faults and the tests wait, for lack of a health check.
     fn awaited_port(&self, cx: &Context<'_, Self>) -> Option<u16> {
-        self.closed_port(cx).filter(|_| self.has_docker_start(cx) && self.spec(cx.config).ready.is_none())
+        let awaits_ports = self.has_docker_start(cx) || cx.config.script.get().is_some();
+        if awaits_ports && self.spec(cx.config).ready.is_none() { self.closed_port(cx) } else { None }
     }
 
     /// If the services have all got ready in the trial, returns by when they must now. Only the order of their starts differs.
@@ -293,7 +294,9 @@ impl Supervised {
         } else {
             cx.publish(READY, 1, format_args!("{} is ready", self.name(cx.config)));
         }
-        cx.done();
+        if cx.config.script.get().is_none() || cx.config.deployment.tester() != Some(self.number) {
+            cx.done();
+        }
     }
 
     /// Looks for the sign that the host is ready. Without `ready`, that is that its program waits for something.

@@ -53,9 +53,24 @@ impl Supervised {
             if let Some(seed) = self.take_new_timing(cx) {
                 self.outcome_of(cx, Activation::new(Clocks::default(), Cause::Reseed(seed)));
             }
+            if self.awaits_interleaving && self.starting.is_none() && !matches!(cause, Cause::Boot(_)) {
+                self.awaits_interleaving = false;
+                let seed = hash(&(config.seed.get(), self.number, cx.situation().incarnation));
+                self.outcome_of(cx, Activation::new(Clocks::default(), Cause::Interleave(seed)));
+            }
+            if let Some(script) = config.script.get()
+                && std::mem::replace(&mut self.script_seed, script.seed()) != script.seed()
+            {
+                let seed = hash(&(script.seed(), self.number));
+                self.outcome_of(cx, Activation::new(Clocks::default(), Cause::Reseed(seed)));
+            }
             // Seeds that watched other sites could not share their start.
             let is_shared = self.starting.is_some() && cx.situation().incarnation == 0;
-            let watched = if is_shared { SiteSet::default() } else { cx.watched_sites() };
+            let watched = match config.script.get() {
+                Some(script) => script.watched_sites(self.number),
+                None if is_shared => SiteSet::default(),
+                None => cx.watched_sites(),
+            };
             let updates = self.roles.iter().find_map(|role| role.missed_updates(config)).unwrap_or_default();
             let is_in_first_start = self.is_in_first_start(cx);
             let mut outcome = self.outcome_of(cx, Activation { clocks, cause, watched, is_shared, updates });
@@ -131,6 +146,7 @@ impl Supervised {
     fn outcome_of(&self, cx: &Context<'_, Self>, activation: Activation) -> Outcome {
         let answer = |question: &Question| match question {
             Question::FaultPoint(name) => cx.fault_point(name).then_some(Strike::Fail),
+            Question::Site(site) if let Some(script) = cx.config.script.get() => script.visit_site(self.number, site),
             Question::Site(site) => cx.visit_site(site),
             Question::Host(query) if self.answer(cx.config, *query) => Some(Strike::Fail),
             Question::Host(_) => None,

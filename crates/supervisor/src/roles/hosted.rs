@@ -40,6 +40,8 @@ pub struct SwitchPoint {
     pub offset: i64,
     /// The name of its function.
     pub function: Arc<str>,
+    /// What a run must have to stop there, if an earlier release lacked this point.
+    pub needs: Option<rumormill_core::behaviour::Behaviour>,
 }
 
 /// Why a hosted program runs.

@@ -68,12 +68,16 @@ pub(crate) struct Tester {
     is_recovering: bool,
 }
 
-fn job_of(host: &Supervised, cx: &Cx<'_>) -> Job {
-    let command = match &cx.config.deployment.declared(host.number).test {
-        Test::Command(words) => host.resolve(cx.config, words),
-        Test::Own(_) => host.spec(cx.config).command.clone(),
-    };
-    Job { purpose: Purpose::TeamTests, command }
+impl Supervised {
+    /// Returns the job that runs the team's tests on this host.
+    #[must_use]
+    pub fn tests(&self, cx: &Cx<'_>) -> Job {
+        let command = match &cx.config.deployment.declared(self.number).test {
+            Test::Command(words) => self.resolve(cx.config, words),
+            Test::Own(_) => self.spec(cx.config).command.clone(),
+        };
+        Job { purpose: Purpose::TeamTests, command }
+    }
 }
 
 /// Returns the name of the note with the tests' health. That is the host's own if it does nothing else.
@@ -187,7 +191,7 @@ impl Role for Tester {
                 if self.stage == Stage::Before {
                     cx.publish(READY, 0, format_args!("{} has not finished its tests", host.name(cx.config)));
                 }
-                next = Some(Next::Start(job_of(host, cx)));
+                next = Some(Next::Start(host.tests(cx)));
             }
         }
         host.wake_at(cx, self.due);
@@ -222,7 +226,7 @@ impl Role for Tester {
         // Later attempts of other tests may only trip over the first.
         if !has_passed && (self.failures == 1 || self.suite.repeats == Repeats::Freely) {
             let how = if let JobEnd::Interrupted = end { "did not end".into() } else { end.to_string() };
-            let command = job_of(host, cx).shown(cx.config.masks());
+            let command = host.tests(cx).shown(cx.config.masks());
             self.complaint = format!("{command} {how}{}", self.output.describe());
         }
         let (health, result) = if has_passed { (Health::Well, "pass") } else { (Health::Ill, "fail") };

@@ -68,7 +68,8 @@ impl Watched {
             _ if host.fate.has_ended => (host.fate.has_failed || host.must_keep_running(cx)).then_some(Ailment::Exited),
             Some(check) if !check.is_healthy() => Some(Ailment::Unhealthy),
             Some(check) => check.failures.map(|_| Ailment::Faltering),
-            None => host.closed_port(cx).map(Ailment::Closed),
+            None if host.is_always_watched(cx) => host.closed_port(cx).map(Ailment::Closed),
+            None => None,
         }
     }
 

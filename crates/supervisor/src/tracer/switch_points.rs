@@ -10,9 +10,10 @@ use nix::libc;
 use nix::sys::ptrace;
 use nix::sys::signal::Signal;
 use nix::sys::wait::WaitStatus;
-use rumormill_core::facts::Site;
+use rumormill_core::rng::mix;
 use rumormill_kernel::linux::{Step, Tid};
 
+use super::functions::Function;
 use super::guards::Guard;
 use super::spin::Found;
 use super::{Process, RealId, Tracees, functions, memory, regions, stub};
@@ -30,14 +31,29 @@ pub struct SwitchPoints {
     originals: Rc<BTreeMap<u64, (usize, u8)>>,
     /// How often the process has come to each, or `None` if it is removed.
     passes: BTreeMap<u64, Option<u32>>,
-    /// The sites of those that are a server's [functions](crate::machine::function_sites).
-    sites: Rc<BTreeMap<u64, Site>>,
+    /// Those that are a server's [functions](crate::machine::function_sites).
+    functions: Rc<BTreeMap<u64, Function>>,
     /// Which choice of functions it has, unless it has loaded more code since.
-    pub edition: Option<u64>,
+    edition: Option<u64>,
+    /// Whether it has those at its locks, unless it has loaded more code since.
+    has_locks: bool,
     pub guard: Guard,
 }
 
+/// Which of the points at which a server takes its locks get breakpoints.
+#[derive(Clone, Copy)]
+pub struct LockChoice {
+    pub seed: u64,
+    /// About how many of each file do.
+    pub count: u64,
+}
+
 impl SwitchPoints {
+    pub(super) const fn note_new_code(&mut self) {
+        self.edition = None;
+        self.has_locks = false;
+    }
+
     pub(super) fn original_at(&self, address: u64) -> Option<u8> {
         self.originals.get(&address).map(|(_, byte)| *byte).filter(|_| self.passes.get(&address) != Some(&None))
     }
@@ -107,11 +123,12 @@ impl Tracees {
         let regions = regions::read(real, "maps").map_err(|_| Errno::ESRCH)?;
         for region in regions.iter().filter(|region| region.access == "r-xp") {
             let mapped = region.offset..region.offset + region.length();
-            let functions = tools.functions.of(&region.path, &root);
+            let places = tools.functions.of(&region.path, &root);
             let Process { switch_points: points, coverage, .. } = self.process_of(id)?;
-            for function in
-                functions.iter().filter(|function| function.group & groups != 0 && mapped.contains(&function.offset))
-            {
+            for function in &places.functions {
+                if function.groups & groups == 0 || !mapped.contains(&function.offset) {
+                    continue;
+                }
                 let address = region.range.start + function.offset - region.offset;
                 let replaced = swap(real, address, BREAKPOINT)?;
                 let is_for_coverage = replaced == BREAKPOINT && points.original_at(address).is_none();
@@ -121,11 +138,40 @@ impl Tracees {
                     swap(real, address, replaced)?;
                 } else if original != BREAKPOINT {
                     Rc::make_mut(&mut points.originals).insert(address, (0, original));
-                    Rc::make_mut(&mut points.sites).insert(address, function.site.clone());
+                    Rc::make_mut(&mut points.functions).insert(address, function.clone());
                     points.passes.remove(&address);
                 }
             }
             if points.within(region.range.clone()).next().is_some() {
+                self.guard(id, region)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Sets breakpoints at some of the points at which a thread's process takes a lock.
+    pub fn break_at_locks(&mut self, id: Tid, choice: LockChoice) -> nix::Result<()> {
+        let process = self.process_of(id)?;
+        if process.borrows_memory || std::mem::replace(&mut process.switch_points.has_locks, true) {
+            return Ok(());
+        }
+        let real = self.thread(id)?.real;
+        let regions = regions::read(real, "maps").map_err(|_| Errno::ESRCH)?;
+        for region in regions.iter().filter(|region| region.access == "r-xp") {
+            let mapped = region.offset..region.offset + region.length();
+            let places = self.tools.functions.of(&region.path, self.root());
+            let points = &mut self.process_of(id)?.switch_points;
+            let mut has_new_points = false;
+            for point in places.locks.iter().filter(|point| mapped.contains(&point.offset)) {
+                let address = region.range.start + point.offset - region.offset;
+                let is_chosen = mix(choice.seed ^ point.offset) % (places.locks.len() as u64) < choice.count;
+                if is_chosen && !points.originals.contains_key(&address) {
+                    let original = swap(real, address, BREAKPOINT)?;
+                    Rc::make_mut(&mut points.originals).insert(address, (0, original));
+                    has_new_points = true;
+                }
+            }
+            if has_new_points {
                 self.guard(id, region)?;
             }
         }
@@ -149,10 +195,10 @@ impl Tracees {
         }
     }
 
-    /// Returns the site of the function at whose breakpoint a thread stands.
-    pub fn function_at(&mut self, id: Tid) -> Option<Site> {
+    /// Returns the function at whose breakpoint a thread stands.
+    pub fn function_at(&mut self, id: Tid) -> Option<Function> {
         let address = self.thread(id).ok()?.registers.rip;
-        self.process_of(id).ok()?.switch_points.sites.get(&address).cloned()
+        self.process_of(id).ok()?.switch_points.functions.get(&address).cloned()
     }
 
     /// If a thread's `SIGTRAP` is that of a switch point, moves the thread back to it.

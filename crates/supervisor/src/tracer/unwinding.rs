@@ -46,25 +46,50 @@ impl Reader<'_> {
     }
 }
 
-/// Returns the addresses of the function that has an address of the file, and the layout of its frame there.
-pub fn function_at(file: &File<'_>, address: u64) -> Option<(Range<u64>, Option<Layout>)> {
-    let section = file.section_by_name(".eh_frame")?;
-    let table = section.data().ok()?;
-    let mut rest = Reader(table);
-    loop {
-        let length = u32::from_le_bytes(rest.bytes()?) as usize;
-        let entry_address = section.address().wrapping_add((table.len() - rest.0.len()) as u64);
-        let mut entry = Reader(rest.0.split_off(..length)?);
-        // An entry with the id 0 has what functions share, which is always the same.
-        if entry.bytes()? == [0; 4] {
-            continue;
-        }
-        let start = entry_address.wrapping_add_signed(4 + i64::from(i32::from_le_bytes(entry.bytes()?)));
-        let addresses = start..start.saturating_add(u32::from_le_bytes(entry.bytes()?).into());
-        if addresses.contains(&address) {
-            return Some((addresses, layout_at(entry, address - start)));
+/// The entries of a file's table: the addresses of each function, and its rules.
+struct Entries<'a> {
+    rest: Reader<'a>,
+    /// The address at which the table ends.
+    end: u64,
+}
+
+impl<'a> Entries<'a> {
+    fn of(file: &File<'a>) -> Option<Self> {
+        let section = file.section_by_name(".eh_frame")?;
+        let table = section.data().ok()?;
+        Some(Self { rest: Reader(table), end: section.address().wrapping_add(table.len() as u64) })
+    }
+}
+
+impl<'a> Iterator for Entries<'a> {
+    type Item = (Range<u64>, Reader<'a>);
+
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            let length = u32::from_le_bytes(self.rest.bytes()?) as usize;
+            let entry_address = self.end.wrapping_sub(self.rest.0.len() as u64);
+            let mut entry = Reader(self.rest.0.split_off(..length)?);
+            // An entry with the id 0 has what functions share, which is always the same.
+            if entry.bytes()? == [0; 4] {
+                continue;
+            }
+            let start = entry_address.wrapping_add_signed(4 + i64::from(i32::from_le_bytes(entry.bytes()?)));
+            let addresses = start..start.saturating_add(u32::from_le_bytes(entry.bytes()?).into());
+            return Some((addresses, entry));
         }
     }
+}
+
+/// Returns the addresses of each function of a file.
+pub fn functions(file: &File<'_>) -> Vec<Range<u64>> {
+    Entries::of(file).into_iter().flatten().map(|(addresses, _)| addresses).collect()
+}
+
+/// Returns the addresses of the function that has an address of the file, and the layout of its frame there.
+pub fn function_at(file: &File<'_>, address: u64) -> Option<(Range<u64>, Option<Layout>)> {
+    let (addresses, rules) = Entries::of(file)?.find(|(addresses, _)| addresses.contains(&address))?;
+    let layout = layout_at(rules, address - addresses.start);
+    Some((addresses, layout))
 }
 
 /// Executes a function's rules up to an offset in its code.

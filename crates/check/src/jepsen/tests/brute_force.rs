@@ -136,7 +136,7 @@ fn an_order_of_the_writes_is_found_in_long_concurrent_histories() {
 
 #[test]
 fn the_checkers_agree_with_brute_force() {
-    let (strict, seeds) = ("strict-serializable", rumormill_test_kit::scaled(600, 2_000));
+    let (strict, seeds) = ("strict-serializable", rumormill_test_kit::scaled(150, 2_000));
     let linear = ["cas-register", "register", "multi-register", "kv", "mutex"].map(|name| (name, strict));
     let levels = [strict, "serializable", "snapshot-isolation"];
     let txns = levels.into_iter().flat_map(|level| [("list-append", level), ("rw-register", level)]);

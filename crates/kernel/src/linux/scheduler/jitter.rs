@@ -4,6 +4,7 @@
 
 use rumormill_core::Rng;
 
+use super::Priorities;
 use crate::linux::Completion;
 use crate::linux::prelude::*;
 use crate::linux::wait::{State, Then, Wait};
@@ -11,9 +12,18 @@ use crate::linux::wait::{State, Then, Wait};
 /// The probabilities that a thread is late. As in swarm testing (Groce et al., ISSTA 2012), each start draws one.
 const LATENESS: [f64; 3] = [0.01, 0.1, 0.4];
 
+/// The same for a server, whose threads can be late after any call.
+const LATENESS_OF_SERVERS: [f64; 3] = [0.01, 0.05, 0.3];
+
 /// A delay is up to this long, halved between none and `HALVINGS_MAX` times. Linux's time slices are as long.
 const DELAY_MAX: u64 = 16 * MILLISECOND;
 const HALVINGS_MAX: u64 = 6;
+
+/// How often a server's start can halve that longest delay.
+const HALVINGS_OF_SERVERS_MAX: u64 = 4;
+
+/// The probability that a server's threads run by [`Priorities`], and not by the scheduler's stickiness.
+const PRIORITIES_CHANCE: f64 = 0.5;
 
 /// How often a process stops at one switch point before that is removed. Each stop costs as much as two system calls.
 const PASSES_MAX: [u32; 4] = [2, 8, 32, 256];
@@ -25,7 +35,10 @@ const SPURIOUS_WAKE_UP: f64 = 0.05;
 #[derive(Clone, Copy)]
 pub struct Jitter {
     lateness: f64,
+    delay_max: u64,
     passes_max: u32,
+    /// Whether the host is a server in a stress run, and not a test's own code.
+    is_of_server: bool,
 }
 
 pub(super) fn one_of<T: Copy>(items: &[T], rng: &mut Rng) -> T {
@@ -34,23 +47,57 @@ pub(super) fn one_of<T: Copy>(items: &[T], rng: &mut Rng) -> T {
 
 impl Jitter {
     pub fn draw(rng: &mut Rng) -> Self {
-        Self { lateness: one_of(&LATENESS, rng), passes_max: one_of(&PASSES_MAX, rng) }
+        let (lateness, passes_max) = (one_of(&LATENESS, rng), one_of(&PASSES_MAX, rng));
+        Self { lateness, delay_max: DELAY_MAX, passes_max, is_of_server: false }
     }
 }
 
 impl Kernel {
-    /// Returns the state of a thread that waits for a processor, if this one does.
-    pub(super) fn draw_delay(&mut self, then: Then) -> Option<State> {
+    /// Removes no switch point until the host has stopped at them this often. A small program then keeps all of its few.
+    pub const fn keep_switch_points(&mut self, passes: u32) {
+        self.scheduler.free_passes = passes;
+    }
+
+    /// Lets the threads of a server interleave from now on. Returns how often a process stops at one switch point.
+    pub fn interleave(&mut self, rng: &mut Rng) -> u32 {
+        let lateness = one_of(&LATENESS_OF_SERVERS, rng);
+        let delay_max = DELAY_MAX >> rng.below(HALVINGS_OF_SERVERS_MAX + 1);
+        let passes_max = one_of(&PASSES_MAX, rng);
+        self.scheduler.jitter = Some(Jitter { lateness, delay_max, passes_max, is_of_server: true });
+        if rng.chance(PRIORITIES_CHANCE) {
+            self.scheduler.priorities = Some(Priorities::draw(rng));
+        }
+        passes_max
+    }
+
+    /// Returns until when a thread waits for a processor, if it does. Its chance of that is at least `least_chance`.
+    fn draw_end_of_delay(&mut self, least_chance: f64) -> Option<u64> {
         let (jitter, rng) = (self.scheduler.jitter?, &mut self.scheduler.rng);
-        rng.chance(jitter.lateness).then_some(())?;
-        let longest = DELAY_MAX >> rng.below(HALVINGS_MAX + 1);
-        let deadline = self.clocks.monotonic + 1 + rng.below(longest);
+        rng.chance(jitter.lateness.max(least_chance)).then_some(())?;
+        let longest = jitter.delay_max >> rng.below(HALVINGS_MAX + 1);
+        Some(self.clocks.monotonic + 1 + rng.below(longest))
+    }
+
+    fn has_jitter_of_server(&self) -> bool {
+        self.scheduler.jitter.is_some_and(|jitter| jitter.is_of_server)
+    }
+
+    /// Returns until when a server's thread is late after a call. Most servers block in other calls than polls.
+    pub(in crate::linux) fn draw_delay_after_call(&mut self) -> Option<u64> {
+        if self.has_jitter_of_server() { self.draw_end_of_delay(0.0) } else { None }
+    }
+
+    /// Returns the state of a thread that waits for a processor, if this one does.
+    pub(super) fn draw_delay(&mut self, then: Then, least_chance: f64) -> Option<State> {
+        let deadline = self.draw_end_of_delay(least_chance)?;
         self.scheduler.review_at(deadline);
         Some(State::Waiting(Wait { channels: Vec::new(), deadline: Some(deadline), then }))
     }
 
     pub(in crate::linux) fn draw_spurious_wake_up(&mut self) -> bool {
-        self.scheduler.priorities.is_some() && self.scheduler.rng.chance(SPURIOUS_WAKE_UP)
+        self.scheduler.priorities.is_some()
+            && !self.has_jitter_of_server()
+            && self.scheduler.rng.chance(SPURIOUS_WAKE_UP)
     }
 
     /// epoll(7) promises no order, and asyncio and tokio run their callbacks in that of the list.
@@ -72,14 +119,20 @@ impl Context<'_> {
     /// Ends the turn of a thread whose process has come to its switch point this often.
     pub(super) fn pass_switch_point(&mut self, passes: u32) {
         let (tid, passes_max) = (self.tid, self.kernel.scheduler.jitter.map_or(0, |it| it.passes_max));
-        if let Some(tracer) = self.guest.tracer().filter(|_| passes >= passes_max) {
+        if let Some(left) = self.kernel.scheduler.free_passes.checked_sub(1) {
+            self.kernel.scheduler.free_passes = left;
+        } else if passes >= passes_max
+            && let Some(tracer) = self.guest.tracer()
+        {
             tracer.remove_switch_point(tid);
         }
         if self.kernel.scheduler.priorities.is_none() {
             self.kernel.scheduler.last = None;
         }
         self.kernel.scheduler.work += 1;
-        if let Some(late) = self.kernel.draw_delay(Then::Complete(Completion::Unchanged)) {
+        // A server comes to some of its points only once, and that is its only chance of a race there.
+        let least_chance = if self.kernel.has_jitter_of_server() { 0.5 / f64::from(passes) } else { 0.0 };
+        if let Some(late) = self.kernel.draw_delay(Then::Complete(Completion::Unchanged), least_chance) {
             self.set_state(late);
         }
     }

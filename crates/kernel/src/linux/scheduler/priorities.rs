@@ -15,7 +15,7 @@ use rumormill_core::Rng;
 use super::jitter::one_of;
 use crate::linux::Tid;
 
-/// The values of k and d. Windows of 64 steps and more have shown the races of `benches/mutants` far more seldom.
+/// The values of k and d. Windows of 64 steps and more have shown the races of small programs far more seldom.
 const WINDOW_STEPS: [u32; 3] = [8, 16, 32];
 const DEPTHS: [u32; 2] = [3, 4];
 

@@ -244,13 +244,14 @@ impl Scope {
             _ => return SiteSet::default(),
         };
         // A strike watches either all groups of sites or a few. With all, a large program's busiest code gets the
-        // strikes. With a few, a small program may get none.
-        let count = if kinds == [Function] { 3 } else { 24 };
+        // strikes. With a few, a small program may get none. A breakpoint at each function would cost too much.
+        let (count, many_groups) =
+            if kinds == [Function] { (3, SiteSet::PROMISING_FUNCTIONS) } else { (24, ALL_GROUPS) };
         let mut few_groups = 0;
         for _ in 0..count {
             few_groups |= 1 << rng.below(u64::BITS.into());
         }
-        let groups = if matches!(fault, Move::Strike(_)) { pick(rng, [few_groups, ALL_GROUPS]) } else { ALL_GROUPS };
+        let groups = if matches!(fault, Move::Strike(_)) { pick(rng, [few_groups, many_groups]) } else { ALL_GROUPS };
         SiteSet::new(kinds, groups)
     }
 

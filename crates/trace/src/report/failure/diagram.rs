@@ -118,7 +118,8 @@ impl<'a> Diagram<'a> {
             " lost" => write!(f, r#"<path class="cross" d="M{:.1} {:.1}l6 6m0 -6l-6 6"/>"#, to_x - 3.0, to_y - 3.0)?,
             _ => {}
         }
-        let name = fit(&sent.name, LABEL_MAX);
+        let label = label_of(&sent.name, &sent.text);
+        let name = fit(&label, LABEL_MAX);
         let (width, [tail, head]) = (width_of(&name), if to_y < y { [12.0, -5.0] } else { [-5.0, 12.0] });
         let ends = [(x, y + tail), (to_x, to_y + head)];
         let shifts = [-width / 2.0, LABEL_OFFSET, -width - LABEL_OFFSET];
@@ -248,4 +249,35 @@ fn fit(text: &str, width: f64) -> String {
     } else {
         text.chars().take(letters.saturating_sub(1)).chain(['…']).take(letters).collect()
     }
+}
+
+/// Returns the name of a message, or for data of TCP its words, such as a statement. `text` has escapes such as `\x00`.
+fn label_of(name: &str, text: &str) -> String {
+    let data = text.rsplit_once(" (TCP ").filter(|_| name == "TCP data").map_or("", |(data, _)| data);
+    let data = data.rsplit_once("\"… (").map_or(data, |(beginning, _)| beginning);
+    let mut words = Vec::new();
+    for (index, piece) in data.trim_start_matches("b\"").split('\\').enumerate() {
+        let escape_length = if index == 0 {
+            0
+        } else if piece.starts_with('x') {
+            3
+        } else {
+            1
+        };
+        let word = piece.get(escape_length..).unwrap_or_default().trim_matches(['`', '"']);
+        // Shorter pieces are mostly tags. Redis's lengths begin with a sign.
+        if word.len() >= 3 && !word.starts_with(['*', '$']) {
+            words.push(word);
+        }
+    }
+    if words.is_empty() { name.into() } else { words.join(" ") }
+}
+
+#[test]
+fn data_is_labelled_with_its_words() {
+    let label = |text| label_of("TCP data", text);
+    assert_eq!(label(r"`*2\r\n$3\r\nGET\r\n$7\r\nprice:1\r\n` (TCP 1→2)"), "GET price:1");
+    assert_eq!(label(r#"b"Q\x00\x00\x00\x0bCOMMIT\x00" (TCP 1→2)"#), "COMMIT");
+    assert_eq!(label(r#"b"\x00\xff"… (94 bytes) (TCP 1→2)"#), "TCP data");
+    assert_eq!(label_of("Vote", "Vote { term: 1 }"), "Vote");
 }

@@ -9,6 +9,7 @@ mod views;
 use std::fmt::{self, Display};
 
 use rumormill_core::explanation::{Explanation as Story, Names};
+use rumormill_core::plan::SERIALIZABLE;
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Outcome};
 
@@ -115,9 +116,16 @@ fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Opt
         story.iter().try_for_each(|story| lead::headline(f, story))?;
         heading(f, violation, evidence)?;
         let text = evidence.names.in_violation(&violation.text);
+        // The violation of a scenario has its whole explanation. The run's last messages say nothing about it.
+        if violation.property == SERIALIZABLE {
+            return writeln!(f, "<pre class=\"cause wide\">{}</pre></section>", xml(&text));
+        }
         if story.is_none_or(|story| !story.headline.contains(text.trim_end_matches('.'))) {
             let tag = if text.contains('\n') { "pre" } else { "p" };
             writeln!(f, "<{tag} class=\"cause\">{}</{tag}>", xml(&text))?;
+        }
+        if let Some(story) = story.filter(|story| !story.interleaving.is_empty()) {
+            writeln!(f, "<pre class=\"cause wide\">{}</pre>", xml(&story.interleaving.join("\n")))?;
         }
         // Events lead where there are hosts or clients. A bare protocol is better told by its pictures.
         let told = story.filter(|story| !story.story.is_empty());

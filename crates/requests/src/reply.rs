@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use regex::Regex;
 use serde_json::Value;
-use ureq_proto::http::header::{LINK, LOCATION};
+use ureq_proto::http::header::{LINK, LOCATION, SET_COOKIE};
 use ureq_proto::http::{HeaderMap, Response, StatusCode};
 
 /// The fields with the next page in Django REST framework, JSON:API and HAL.
@@ -52,6 +52,16 @@ impl Reply {
             Value::Number(number) => Some(number.to_string()),
             _ => None,
         }
+    }
+
+    /// Returns the name and the value of each cookie that it sets.
+    pub fn cookies(&self) -> Vec<(String, String)> {
+        let mut cookies = Vec::new();
+        for header in self.headers.get_all(SET_COOKIE) {
+            let pair = header.to_str().unwrap_or_default().split(';').next().unwrap_or_default();
+            cookies.extend(pair.split_once('=').map(|(name, value)| (name.trim().into(), value.trim().into())));
+        }
+        cookies
     }
 
     /// Returns the URL to which it redirects, if it does.

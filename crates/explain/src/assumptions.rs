@@ -1,7 +1,7 @@
-//! Says whether a failure depends on what the run assumes about power cuts.
+//! Says whether a failure depends on what the run assumes about power cuts and threads.
 
 use rumormill_core::behaviour::Behaviour;
-use rumormill_core::plan::{Fault, FileSystemModel, FirstStart, Timed};
+use rumormill_core::plan::{Fault, FileSystemModel, FirstStart, Stress, Timed};
 use rumormill_core::{Duration, Instant, Outcome};
 use rumormill_sim::engine::Control;
 use rumormill_sim::subject::{Purpose, advance, with_grace, with_grace_to_repeat};
@@ -12,7 +12,20 @@ const NEEDS_FRESH_START: &str = "This failure needs a power cut within about 30 
     Linux has written its first files to the disk. To search past it, add at(\"0s\", first_start(\"durable\")) to the \
     faults (--first-start durable for a Compose file, Cluster::first_start in Rust).";
 
+const NEEDS_STRESS: &str = "This failure depends on timing. The same calls pass unless the run is a stress run, in \
+    which messages arrive sooner, and a thread can be late after any system call or before it takes a lock.";
+
 impl Explainer<'_> {
+    /// Returns a remark if a stress run's calls pass with the timing of an ordinary run.
+    pub(super) fn remark_on_stress(&self) -> Option<String> {
+        if !self.concrete.plan.situation(self.concrete.seed).is_stress {
+            return None;
+        }
+        let is_cancelled = with_grace_to_repeat(self.subject, self.is_cancelled);
+        let passes = self.passes_with(Fault::Stress(Stress::Never), &is_cancelled)?;
+        if passes { Some(NEEDS_STRESS.into()) } else { None }
+    }
+
     /// Repeats a run that has power cuts under a milder assumption, and returns a remark on the result.
     pub(super) fn remark_on_power_cuts(&self) -> Option<String> {
         let plan = &self.concrete.plan;

@@ -8,7 +8,7 @@ use regex::Regex;
 use rumormill_core::Duration;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
-use ureq_proto::http::header::{ACCEPT, CONTENT_TYPE, COOKIE, SET_COOKIE, USER_AGENT};
+use ureq_proto::http::header::{ACCEPT, CONTENT_TYPE, COOKIE, USER_AGENT};
 use ureq_proto::http::{self, HeaderName, HeaderValue, StatusCode};
 
 use super::ids::FORMS;
@@ -228,16 +228,11 @@ impl Session {
                 return Err(Failure::Unanswered { why: format!("{method} {url} fails: {error}"), status: None });
             }
         };
-        for header in reply.headers.get_all(SET_COOKIE) {
-            let pair = header.to_str().unwrap_or_default().split(';').next().unwrap_or_default();
-            if let Some((name, value)) = pair.split_once('=') {
-                lock(&self.state).cookies.insert(name.trim().into(), value.trim().into());
-            }
-        }
+        lock(&self.state).cookies.extend(reply.cookies());
         Ok(reply)
     }
 
-    fn build<'a>(&self, request: &'a Template) -> Result<http::Request<&'a str>, http::Error> {
+    fn build<'a>(&self, request: &'a Template) -> Result<http::Request<&'a [u8]>, http::Error> {
         let mut builder = http::Request::builder().method(&*request.method).uri(encoded(&request.url));
         builder = builder.header(ACCEPT, "application/json, */*;q=0.5").header(USER_AGENT, "rumormill");
         if !request.body.is_empty() {
@@ -249,7 +244,7 @@ impl Session {
         if !cookies.is_empty() {
             builder = builder.header(COOKIE, cookies.join("; "));
         }
-        let mut built = builder.body(request.body.as_str())?;
+        let mut built = builder.body(request.body.as_bytes())?;
         for (name, value) in &request.headers {
             built.headers_mut().insert(HeaderName::try_from(name)?, HeaderValue::try_from(value)?);
         }

@@ -1,66 +1,32 @@
-//! The client of `http_client(..)`: it creates things by HTTP, and reads back which of them exist. Its rules are in
+//! The role of `http_client(..)`: it creates things by HTTP, and reads back which of them exist. Its rules are in
 //! `docs/reference/requests.md`.
-//!
-//! It is no program, but a role of its host with a network stack of its own. Each call is an async task that waits for
-//! the [`World`], and the role polls all tasks whenever a packet has come or a deadline has passed.
 
-mod client;
-mod http;
-mod ids;
-mod reply;
-mod session;
-mod tls;
-mod world;
+use std::sync::Arc;
 
-use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::{self, Waker};
-
+use rumormill_core::Instant;
 use rumormill_core::facts::health::{DIAGNOSIS, REQUEST};
 use rumormill_core::trace::CLIENT;
-use rumormill_core::{Context, Instant};
 use rumormill_kernel::net::Packet;
 use rumormill_supervisor::{HttpSettings, Next, Role, Supervised};
 use serde_json::{Value, json};
 
-use client::{Client, Outcome};
-use world::{Event, World};
-
-type Cx<'a> = Context<'a, Supervised>;
-type Task = Pin<Box<dyn Future<Output = ()> + Send>>;
+use super::Cx;
+use super::client::{Client, Outcome};
+use super::world::{Event, Tasks, World};
 
 /// Returns the role for one life of the client's host.
 #[must_use]
 pub fn new_client(settings: HttpSettings) -> Box<dyn Role> {
-    Box::new(ClientRole { settings, client: None, tasks: Mutex::default(), is_rehearsing: false })
-}
-
-/// No task panics while it holds a lock, and a refusal leaves the data valid.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    Box::new(ClientRole { settings, client: None, tasks: Tasks::default(), is_rehearsing: false })
 }
 
 struct ClientRole {
     settings: HttpSettings,
     /// Set once the host has booted.
     client: Option<Arc<Client>>,
-    /// The calls in flight. The mutex only makes them `Sync`.
-    tasks: Mutex<Vec<Task>>,
+    /// The calls in flight.
+    tasks: Tasks,
     is_rehearsing: bool,
-}
-
-impl ClientRole {
-    /// Polls the tasks until none of them gets any further.
-    fn run_tasks(&self, world: &World) {
-        let mut context = task::Context::from_waker(Waker::noop());
-        loop {
-            world.lock().begin_round();
-            lock(&self.tasks).retain_mut(|task| task.as_mut().poll(&mut context).is_pending());
-            if !world.lock().has_progressed {
-                return;
-            }
-        }
-    }
 }
 
 impl Role for ClientRole {
@@ -75,23 +41,20 @@ impl Role for ClientRole {
 
     fn on_call(&mut self, host: &mut Supervised, cx: &mut Cx<'_>, id: u64, call: &Value) -> Option<Next> {
         let client = Arc::clone(self.client.as_ref()?);
-        let task: Task = match (call["f"].as_str()?, call["value"].as_u64()) {
-            ("add", Some(number)) => Box::pin(async move { client.add(id, number).await }),
+        match (call["f"].as_str()?, call["value"].as_u64()) {
+            ("add", Some(number)) => self.tasks.spawn(async move { client.add(id, number).await }),
             ("read", _) => {
                 let within = host.time_to_catch_up(cx.config);
-                Box::pin(async move { client.read(id, within).await })
+                self.tasks.spawn(async move { client.read(id, within).await });
             }
             _ => return None,
-        };
-        lock(&self.tasks).push(task);
+        }
         Some(Next::Resume)
     }
 
     fn takes_packet(&mut self, cx: &Cx<'_>, from: u32, packet: &Packet) -> bool {
         if let Some(client) = &self.client {
-            let mut world = client.world.lock();
-            world.advance(cx.monotonic());
-            world.network.receive(from, packet.clone());
+            client.world.receive(cx.monotonic(), from, packet);
         }
         true
     }
@@ -101,13 +64,10 @@ impl Role for ClientRole {
         if self.settings.rehearsed.is_none() && !self.is_rehearsing && !host.is_awaited() {
             self.is_rehearsing = true;
             let client = Arc::clone(&client);
-            lock(&self.tasks).push(Box::pin(async move { client.rehearse().await }));
+            self.tasks.spawn(async move { client.rehearse().await });
         }
         client.world.lock().absent = host.absent_addresses(cx.config);
-        client.world.lock().advance(cx.monotonic());
-        self.run_tasks(&client.world);
-
-        let effects = client.world.lock().take_effects();
+        let effects = self.tasks.run(&client.world, cx.monotonic());
         host.send_packets(cx, effects.packets);
         if let Some(time) = effects.deadline {
             host.wake_at(cx, Instant::from_nanos(time));
@@ -120,7 +80,7 @@ impl Role for ClientRole {
                     let advice = "If clients must expect that, set `allow_errors: true` beside `create`";
                     host.fail_without_log(cx.config, &format!("gets an error without any fault: {why}.\n{advice}."));
                 }
-                Event::Error(_) => {}
+                Event::Error(_) | Event::Restart(_) => {}
                 Event::Completed(id, outcome) => complete(host, cx, id, outcome),
                 Event::Rehearsed(verdict) => host.end_rehearsal(verdict),
             }

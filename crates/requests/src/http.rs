@@ -25,7 +25,7 @@ pub(super) struct Encoded {
 }
 
 /// Encodes a request. The error says why it is invalid.
-pub(super) fn encode(request: Request<&str>) -> Result<Encoded, String> {
+pub(super) fn encode(request: Request<&[u8]>) -> Result<Encoded, String> {
     let (mut head, body) = request.into_parts();
     let url = head.uri.clone();
     let has_body = !body.is_empty() || [Method::POST, Method::PUT, Method::PATCH].contains(&head.method);
@@ -33,7 +33,7 @@ pub(super) fn encode(request: Request<&str>) -> Result<Encoded, String> {
     if has_body {
         head.headers.insert(CONTENT_LENGTH, body.len().into());
     }
-    match write(Request::from_parts(head, ()), body.as_bytes(), has_body) {
+    match write(Request::from_parts(head, ()), body, has_body) {
         Ok(Some((bytes, call))) => Ok(Encoded { url, bytes, call }),
         Ok(None) => Err("its headers are too long, or have an `Expect`".into()),
         Err(error) => Err(error.to_string()),

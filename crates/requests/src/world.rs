@@ -3,8 +3,9 @@
 use std::future::poll_fn;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::task::Poll;
+use std::task::{self, Poll, Waker};
 
 use rumormill_core::time::nanos;
 use rumormill_core::{Bytes, Duration, Instant, Rng};
@@ -33,6 +34,8 @@ pub(super) enum Event {
     /// The call with this id has ended.
     Completed(u64, Outcome),
     Rehearsed(Result<Rehearsed, String>),
+    /// The host with this number is to be killed, and started again.
+    Restart(u32),
 }
 
 /// What the tasks have done in one turn.
@@ -43,13 +46,39 @@ pub(super) struct Effects {
     pub deadline: Option<u64>,
 }
 
+type Task = Pin<Box<dyn Future<Output = ()> + Send>>;
+
+/// The tasks of a role, which polls all of them whenever a packet has come or a deadline has passed. The mutex only
+/// makes them `Sync`.
+#[derive(Default)]
+pub(super) struct Tasks(Mutex<Vec<Task>>);
+
+impl Tasks {
+    pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        lock(&self.0).push(Box::pin(task));
+    }
+
+    /// Polls the tasks until none of them gets any further.
+    pub fn run(&self, world: &World, now: Instant) -> Effects {
+        let mut context = task::Context::from_waker(Waker::noop());
+        world.lock().advance(now);
+        loop {
+            world.lock().begin_round();
+            lock(&self.0).retain_mut(|task| task.as_mut().poll(&mut context).is_pending());
+            if !world.lock().has_progressed {
+                return world.lock().take_effects();
+            }
+        }
+    }
+}
+
 /// A handle of the shared state.
 #[derive(Clone)]
 pub(super) struct World(Arc<Mutex<State>>);
 
 /// The shared state. Its times are the monotonic ones of the host, in nanoseconds.
 pub(super) struct State {
-    pub network: Network,
+    network: Network,
     names: Arc<[(IpAddr, String)]>,
     /// The addresses of the services that are down.
     pub absent: Vec<IpAddr>,
@@ -58,22 +87,22 @@ pub(super) struct State {
     /// The earliest deadline of the tasks that wait.
     deadline: Option<u64>,
     /// Whether a wait has ended in this round of polls.
-    pub has_progressed: bool,
+    has_progressed: bool,
     events: Vec<Event>,
 }
 
 impl State {
-    pub fn advance(&mut self, now: Instant) {
+    fn advance(&mut self, now: Instant) {
         self.now = self.now.max(now.as_nanos());
         self.network.advance(self.now);
     }
 
-    pub fn begin_round(&mut self) {
+    fn begin_round(&mut self) {
         self.deadline = None;
         self.has_progressed = false;
     }
 
-    pub fn take_effects(&mut self) -> Effects {
+    fn take_effects(&mut self) -> Effects {
         self.network.flush(&mut || false);
         Effects {
             packets: std::mem::take(&mut self.network.outbox),
@@ -100,6 +129,12 @@ impl World {
 
     pub fn lock(&self) -> MutexGuard<'_, State> {
         lock(&self.0)
+    }
+
+    pub fn receive(&self, now: Instant, from: u32, packet: &Packet) {
+        let mut state = self.lock();
+        state.advance(now);
+        state.network.receive(from, packet.clone());
     }
 
     /// Returns the time since the run's start.
