@@ -1,5 +1,6 @@
 """Builds the programs that search mutants, with the engine of the working tree or of the baseline."""
 
+import difflib
 import json
 import os
 import re
@@ -10,14 +11,11 @@ import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
-from measuring import ROOT, RUMORMILL, TARGET
+from measuring import ROOT, TARGET
 
 # Our protocols are taken from this commit too, so that no later change renames or repairs a mutant.
 BASELINE = "977f1a26"
-HERE = Path(__file__).resolve().parent
 FOLDER = TARGET / "mutants"
-# It does not depend on the engine, and all engines search the same build.
-CLUSTER_PROGRAM = FOLDER / "bin/cluster"
 
 
 @dataclass(frozen=True)
@@ -52,11 +50,12 @@ SOURCES = {
         "raft raft_log log_unstable raw_node read_only tracker tracker/progress quorum/majority",
     ),
 }
-FROZEN = ["systems/raft/protocol/src", "examples/src", "benches/deep/src", "benches/real-bugs"]
+# The mutants whose statements have been rewritten since the baseline, by their names in the working tree.
+REWRITTEN = {"raft/membership.rs:+170:17 dropped": "raft/membership.rs:165:13 dropped"}
 MUTATED_CRATES = ["systems/raft/protocol", "examples", "benches/deep", *(f"libraries/{name}" for name in LIBRARIES)]
 SEARCH = "benches/mutants/search"
 
-# What the cluster and the wrappers of benches/real-bugs need. It continues the last table of the search's manifest.
+# What the wrappers of benches/real-bugs need. It continues the last table of the search's manifest.
 WRAPPER_DEPENDENCIES = """
 noraft = { path = "../../../libraries/noraft" }
 omnipaxos = { path = "../../../libraries/omnipaxos", default-features = false }
@@ -64,7 +63,6 @@ raft = { path = "../../../libraries/raft", default-features = false, features = 
 postcard.workspace = true
 protobuf = "2"
 serde.workspace = true
-serde_json.workspace = true
 slog = "2"
 """
 
@@ -74,20 +72,9 @@ class Engine:
     """A version of the search."""
 
     name: str
-    # Has its experiments and workloads.
-    tree: Path
-    rumormill: Path
     protocol_search: Path
     # The numbers of all mutants of protocols, by their names.
     candidates: dict[str, int]
-
-    @property
-    def race_search(self) -> Path:
-        return self.protocol_search.with_name("race-search")
-
-    @property
-    def is_baseline(self) -> bool:
-        return self.name == BASELINE
 
 
 def output_of(*command: object, cwd: Path = ROOT, stdin: bytes | None = None) -> bytes:
@@ -100,11 +87,11 @@ def output_of(*command: object, cwd: Path = ROOT, stdin: bytes | None = None) ->
     return result.stdout
 
 
-def extract_baseline(tree: Path, *paths: str) -> None:
+def extract_baseline(tree: Path) -> None:
     if subprocess.run(["git", "cat-file", "-e", BASELINE], cwd=ROOT, check=False).returncode:
         sys.exit(f"this checkout lacks the commit {BASELINE}; run git fetch --unshallow")
     tree.mkdir(parents=True, exist_ok=True)
-    output_of("tar", "-x", cwd=tree, stdin=output_of("git", "archive", BASELINE, *paths))
+    output_of("tar", "-x", cwd=tree, stdin=output_of("git", "archive", BASELINE))
 
 
 def copy_working_tree(tree: Path, *paths: str) -> None:
@@ -127,9 +114,34 @@ def append(file: Path, text: str) -> None:
     file.write_text(file.read_text() + text)
 
 
+def lines_at_baseline(tree: Path, path: str) -> dict[int, int]:
+    """Returns the number that each line of a file had at the baseline, unless the line is new."""
+    old = output_of("git", "show", f"{BASELINE}:{path}").decode().splitlines()
+    matcher = difflib.SequenceMatcher(None, old, (tree / path).read_text().splitlines(), autojunk=False)
+    numbers = {}
+    for _, old_start, old_end, start, end in matcher.get_opcodes():
+        if old_end - old_start == end - start:
+            numbers.update({line + 1: line + 1 - start + old_start for line in range(start, end)})
+    return numbers
+
+
+def name_at_baseline(name: str, lines: dict[str, dict[int, int]]) -> str:
+    """Returns a mutant's name with the line of the baseline, so that edits of a protocol do not rename its mutants."""
+    file, line, rest = name.split(":", 2)
+    if file not in lines:
+        return name
+    name = f"{file}:{lines[file].get(int(line), f'+{line}')}:{rest}"
+    return REWRITTEN.get(name, name)
+
+
 def mutate(tree: Path) -> dict[str, int]:
     """Writes the mutants into the tree's protocols, and makes its workspace build them."""
     output_of("cargo", "build", "--quiet", "--locked", "--package=rumormill-mutate")
+    lines = {}
+    for name, source in SOURCES.items():
+        for file in source.files.split():
+            if not source.folder.startswith("libraries/"):
+                lines[f"{name}/{file}.rs"] = lines_at_baseline(tree, f"{source.folder}/{file}.rs")
     with tempfile.TemporaryDirectory() as links:
         # A mutant's name begins with its protocol.
         for name, source in SOURCES.items():
@@ -144,7 +156,7 @@ def mutate(tree: Path) -> dict[str, int]:
     workspace = re.sub(r"(?m)^((default-)?members) = .*", rf'\1 = ["{SEARCH}"]', (tree / "Cargo.toml").read_text())
     (tree / "Cargo.toml").write_text(workspace.replace("\nexclude = [", '\nexclude = ["libraries", ', 1))
 
-    return {name: number for number, name in enumerate(names)}
+    return {name_at_baseline(name, lines): number for number, name in enumerate(names)}
 
 
 def update(tree: Path, fresh: Path) -> None:
@@ -154,15 +166,6 @@ def update(tree: Path, fresh: Path) -> None:
         if not kept.is_file() or kept.read_bytes() != file.read_bytes():
             kept.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(file, kept)
-
-
-def build_baseline_binary(binary: Path) -> None:
-    """The patch adds the kernel's mutants, and changes nothing else."""
-    tree = binary.with_name("patched")
-    extract_baseline(tree)
-    output_of("patch", "-p1", f"--input={HERE / 'baseline.patch'}", cwd=tree)
-    output_of("cargo", "build", "--release", "--locked", "--no-default-features", "--features=workbench", cwd=tree)
-    shutil.copy(tree / "target/release/rumormill", binary)
 
 
 def build(is_baseline: bool) -> Engine:
@@ -176,7 +179,6 @@ def build(is_baseline: bool) -> Engine:
             copy_working_tree(fresh, "benches/mutants")
         else:
             copy_working_tree(fresh)
-            extract_baseline(fresh, *FROZEN)
         copy_libraries(fresh)
         candidates = mutate(fresh)
         update(tree, fresh)
@@ -186,16 +188,5 @@ def build(is_baseline: bool) -> Engine:
     levels = [f"--config=profile.release.package.{crate}.opt-level=3" for crate in hot_crates]
     options = ["--quiet", "--release", f"--package={package}", "--features=libraries", *levels]
     output_of("cargo", "build", *options, "--example=mutant-search", cwd=tree)
-    # As in a user's `cargo test`, the code under test is not optimized.
-    output_of("cargo", "rustc", *options, "--example=race-search", "--", "-Copt-level=0", cwd=tree)
-    for program in ["mutant-search", "race-search"]:
-        shutil.copy(tree / "target/release/examples" / program, search.with_name(program))
-    if not is_baseline:
-        output_of("cargo", "build", *options, "--example=cluster", cwd=tree)
-        CLUSTER_PROGRAM.parent.mkdir(exist_ok=True)
-        shutil.copy(tree / "target/release/examples/cluster", CLUSTER_PROGRAM)
-
-    binary = FOLDER / name / "rumormill" if is_baseline else Path(RUMORMILL)
-    if is_baseline and not binary.exists():
-        build_baseline_binary(binary)
-    return Engine(name, tree, binary, search, candidates)
+    shutil.copy(tree / "target/release/examples/mutant-search", search)
+    return Engine(name, search, candidates)

@@ -1,7 +1,4 @@
-"""Scores the search on many cheap bugs, which nobody has chosen: mutants of protocols and of servers.
-
-It builds the protocols itself, and installs the servers as `cargo xtask bench server-bugs` does. See README.md.
-"""
+"""Scores the search on many cheap bugs, which nobody has chosen: mutants of protocols. See README.md."""
 
 import argparse
 import math
@@ -13,20 +10,19 @@ from collections.abc import Sequence
 import scoring
 import screening
 from building import BASELINE, SOURCES, Engine, build
-from catalogue import CLUSTER, LIST, ORIGINAL, RACES, SERVERS, TOKIO, budget_of, is_sealed, listed, subject_of
+from catalogue import BUDGET, LIST, ORIGINAL, is_sealed, listed, subject_of
 from measuring import row, table
 from scoring import Shares
 from trials import ALL_SEEDS, Journal, Result, Trial, in_parallel
 
 # The searches of one mutant, from different first seeds.
-PROTOCOL_STARTS = 10
-SERVER_STARTS = 3
+STARTS = 10
 LIMITS = {"1/30": 1 / 30, "1/10": 1 / 10, "1/3": 1 / 3, "1": 1}
 
 
 def parser() -> argparse.ArgumentParser:
     it = argparse.ArgumentParser(prog="cargo xtask bench mutants", description=__doc__)
-    it.add_argument("subjects", nargs="*", metavar="SUBJECT", help=f"some of {', '.join([*SOURCES, *SERVERS, TOKIO])}")
+    it.add_argument("subjects", nargs="*", metavar="SUBJECT", help=f"some of {', '.join(SOURCES)}")
     it.add_argument("--baseline", action="store_true", help=f"also search with {BASELINE}, in alternation")
     it.add_argument("--jobs", type=int, default=os.cpu_count() or 1, metavar="N", help="searches at a time")
     what = it.add_mutually_exclusive_group()
@@ -37,8 +33,7 @@ def parser() -> argparse.ArgumentParser:
 
 
 def trials_of(mutant: str) -> list[Trial]:
-    starts = PROTOCOL_STARTS if subject_of(mutant) in SOURCES else SERVER_STARTS
-    return [Trial(mutant, "guided", 1 + start * ALL_SEEDS, budget_of(mutant)) for start in range(starts)]
+    return [Trial(mutant, "guided", 1 + start * ALL_SEEDS, BUDGET) for start in range(STARTS)]
 
 
 class Measurement:
@@ -54,24 +49,22 @@ class Measurement:
         results = [(self.results[engine.name, trial], trial.budget) for trial in trials_of(mutant)]
         return [result.cpu / budget if result.failure else math.inf for result, budget in results]
 
-    def print_score(self, groups: dict[str, list[str]]) -> None:
+    def print_score(self, mutants: Sequence[str]) -> None:
         table("Mutants", "Search", *(f"Found in {share} of the budget" for share in LIMITS))
-        for name, mutants in groups.items():
-            for engine in self.engines:
-                shares = [self.shares(engine, mutant) for mutant in mutants]
-                row(name, engine.name, *(scoring.found(shares, limit).text() for limit in LIMITS.values()))
+        for engine in self.engines:
+            shares = [self.shares(engine, mutant) for mutant in mutants]
+            row(len(mutants), engine.name, *(scoring.found(shares, limit).text() for limit in LIMITS.values()))
 
-    def print_comparison(self, groups: dict[str, list[str]]) -> None:
-        table("Mutants", f"More than {BASELINE}", "More in a third of its time", "Speed-up")
-        for name, mutants in groups.items():
-            ours, theirs = ([self.shares(engine, mutant) for mutant in mutants] for engine in self.engines)
-            gains = [scoring.gain(ours, limit, theirs).text("+.1f") for limit in [1, 1 / 3]]
-            row(name, *gains, scoring.speed_up(ours, theirs).text(".2f"))
+    def print_comparison(self, mutants: Sequence[str]) -> None:
+        table(f"More than {BASELINE}", "More in a third of its time", "Speed-up")
+        ours, theirs = ([self.shares(engine, mutant) for mutant in mutants] for engine in self.engines)
+        gains = [scoring.gain(ours, limit, theirs).text("+.1f") for limit in [1, 1 / 3]]
+        row(*gains, scoring.speed_up(ours, theirs).text(".2f"))
 
     def print_each(self, mutants: Sequence[str]) -> None:
         def cell(engine: Engine, mutant: str) -> str:
             shares = self.shares(engine, mutant)
-            return f"{sum(share <= 1 for share in shares)}, {statistics.median_high(shares) * budget_of(mutant):.2f}"
+            return f"{sum(share <= 1 for share in shares)}, {statistics.median_high(shares) * BUDGET:.2f}"
 
         table("Mutant", *(f"{engine.name}: finds, median CPU s" for engine in self.engines))
         for mutant in mutants:
@@ -94,26 +87,18 @@ def measure(engines: Sequence[Engine], mutants: list[str], options: argparse.Nam
     originals = [trials_of(subject + ORIGINAL)[0] for subject in sorted(set(map(subject_of, mutants)))]
     trials = [*originals, *(trial for mutant in mutants for trial in trials_of(mutant))]
     measurement = Measurement(engines, trials, Journal(), options.jobs)
-    kinds = {
-        "of protocols": [mutant for mutant in mutants if subject_of(mutant) in SOURCES],
-        "of single servers": [mutant for mutant in mutants if subject_of(mutant) in SERVERS.keys() - {CLUSTER}],
-        "of the cluster": [mutant for mutant in mutants if subject_of(mutant) == CLUSTER],
-        "races of tokio": [mutant for mutant in mutants if subject_of(mutant) == TOKIO],
-        "in all": mutants,
-    }
-    groups = {f"{len(group)} {kind}": group for kind, group in kinds.items() if group}
     if options.each:
         measurement.print_each(mutants)
-    measurement.print_score(groups)
+    measurement.print_score(mutants)
     if options.baseline:
-        measurement.print_comparison(groups)
+        measurement.print_comparison(mutants)
     return measurement.print_doubts()
 
 
 def screen(engine: Engine, jobs: int) -> None:
     journal = Journal()
     broken: dict[str, Result] = {}
-    for of_subject in in_parallel(lambda it: screening.screen(engine, journal, it), [*SERVERS, *SOURCES], jobs):
+    for of_subject in in_parallel(lambda it: screening.screen(engine, journal, it), SOURCES, jobs):
         broken |= of_subject
     LIST.write_text("".join(f"{mutant}\t{result.failure}\n" for mutant, result in screening.choose(broken).items()))
 
@@ -125,7 +110,6 @@ def main() -> bool:
     if options.screen and (options.subjects or options.baseline):
         parser().error("--screen takes all subjects, and today's search")
     half = [mutant for mutant in listed() if is_sealed(mutant) == options.sealed]
-    half += [] if options.sealed else RACES
     subjects = sorted(set(map(subject_of, half)))
     if unknown := [it for it in options.subjects if it not in subjects]:
         parser().error(f"this half has no mutant of {', '.join(unknown)}; it has some of {', '.join(subjects)}")

@@ -1,13 +1,11 @@
 """Searches one mutant for some CPU time, and remembers the result, so that no search of one build runs twice."""
 
-import contextlib
 import functools
 import hashlib
 import json
 import os
 import signal
 import subprocess
-import tempfile
 import threading
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
@@ -16,10 +14,7 @@ from pathlib import Path
 from typing import Literal, TypeVar
 
 from building import FOLDER, Engine
-from catalogue import ORIGINAL, SERVERS, TOKIO, subject_of
-from metered import Metered
-from searching import ANNOUNCEMENT, report_in
-from servers import experiment_of, invocation
+from catalogue import ORIGINAL, subject_of
 
 Item = TypeVar("Item")
 Output = TypeVar("Output")
@@ -79,46 +74,9 @@ def search_protocol(engine: Engine, trial: Trial) -> Result:
     return Result(cpu, error=f"{child.returncode}: {last_line}")
 
 
-def search_server(engine: Engine, trial: Trial) -> Result:
-    options = [f"--seeds={trial.first_seed}..{trial.first_seed + trial.seeds - 1}", "--threads=1", "--json"]
-    with tempfile.TemporaryDirectory() as folder:
-        call = invocation(engine, trial.mutant, trial.faults == "calm", Path(folder))
-        words = [str(engine.rumormill), "explore", *call.words, *options]
-        output = Path(folder, "report.json")
-        with contextlib.closing(Metered(words, call.variables, output)) as command:
-            is_found = any(map(ANNOUNCEMENT.search, command.run_for(trial.budget)))
-        report = report_in(output)
-    if is_found:
-        return Result(command.cpu, failure=property_in(command.errors))
-    if not command.has_ended or ("summary" in report and not report["nondeterminism"]):
-        return Result(command.cpu, has_passed=command.has_ended)
-    return Result(command.cpu, error=command.errors.strip()[-300:] or "the runs of one seed differ")
-
-
-def search_race(engine: Engine, trial: Trial) -> Result:
-    """Its time includes shrinking, since a test reports its failure only after that."""
-    seeds = f"{trial.first_seed}..{trial.first_seed + trial.seeds - 1}"
-    variables = {"RACE": trial.mutant.removeprefix(TOKIO + " "), "SEEDS": seeds}
-    with (
-        tempfile.TemporaryDirectory() as folder,
-        contextlib.closing(Metered([str(engine.race_search)], variables, Path(folder, "output"))) as command,
-    ):
-        command.wait(trial.budget)
-        code = command.process.wait() if command.has_ended else None
-    if code in (0, None):
-        return Result(command.cpu, has_passed=code == 0)
-    return Result(command.cpu, failure="panic") if code == 1 else Result(command.cpu, error=command.errors[-300:])
-
-
-def property_in(announcement: str) -> str:
-    return announcement.rpartition(" violates ")[2].partition(":")[0] if " violates " in announcement else "crash"
-
-
 @functools.cache
-def digest_of(*paths: Path) -> str:
-    files = sorted(file for path in paths for file in [path, *path.rglob("*")] if file.is_file())
-    contents = (file.read_bytes() for file in files if file.suffix != ".pyc")
-    return hashlib.sha256(b"".join(contents)).hexdigest()[:16]
+def digest_of(program: Path) -> str:
+    return hashlib.sha256(program.read_bytes()).hexdigest()[:16]
 
 
 class Journal:
@@ -130,16 +88,9 @@ class Journal:
         self.results = {tuple(key): Result(**result) for key, result in map(json.loads, lines)}
 
     def run(self, engine: Engine, trial: Trial) -> Result:
-        subject = subject_of(trial.mutant)
-        if server := SERVERS.get(subject):
-            search, inputs = search_server, [engine.rumormill, experiment_of(engine, server).parent]
-        elif subject == TOKIO:
-            search, inputs = search_race, [engine.race_search]
-        else:
-            search, inputs = search_protocol, [engine.protocol_search]
-        key = (digest_of(*inputs), *astuple(trial))
+        key = (digest_of(engine.protocol_search), *astuple(trial))
         if key not in self.results:
-            result = search(engine, trial)
+            result = search_protocol(engine, trial)
             with self.lock, JOURNAL.open("a") as file:
                 print(json.dumps([key, asdict(result)]), file=file)
                 self.results[key] = result

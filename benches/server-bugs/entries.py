@@ -15,6 +15,9 @@ from typing import Any
 import tomllib
 from measuring import ROOT
 
+# The search may be tuned on the first two. The bugs of the last have no witness, and so are gaps of their workloads.
+GROUPS = ["tuning", "programs", "held-out", "gaps"]
+
 
 def property_of(violation: str) -> str:
     return violation.removeprefix("violates ").partition(":")[0]
@@ -29,6 +32,8 @@ class Version:
     # A release, such as "trixie", and its packages. "nats-server=2.10.27-*" demands a version.
     debian: str | None = None
     packages: Sequence[str] = ()
+    # Patterns for C files of the repository, and their headers. Each becomes a program of its name.
+    sources: Sequence[str] = ()
     # Further folders with programs, relative to the installation.
     path: Sequence[str] = ()
     # `{root}` stands for the installation.
@@ -37,27 +42,33 @@ class Version:
 
 @dataclass(frozen=True)
 class Bug:
-    number: int
+    name: str
     title: str
-    source: str
-    experiment: str
-    affected: str
-    # The properties that it violates.
-    checks: Sequence[str]
+    # One of GROUPS.
+    group: str
+    # Where it is reported or reproduced.
+    source: str = ""
+    # It has either an experiment and a version, or a service of tokio/.
+    experiment: str = ""
+    affected: str = ""
+    service: str = ""
+    fixed: str = ""
+    arguments: Sequence[str] = ()
+    needs_faults: bool = True
+    # The CPU seconds of its search.
+    budget: int = 120
+    # The properties that it violates. By default, any failure is a hit.
+    checks: Sequence[str] | None = None
     # A regular expression, which is looked for in "violates PROPERTY: TEXT". A dot also matches a line break.
     symptom: str = ""
     # Another, for a fault that the saved plan must have. It tells apart two bugs that violate one property.
     fault: str = ""
-    fixed: str | None = None
-    arguments: Sequence[str] = ()
-    # These replace `arguments` for the fixed version.
-    fixed_arguments: Sequence[str] | None = None
-    # Whether it was set aside while the workloads and the search were tuned.
-    held_out: bool = False
 
     def matches(self, violation: str, plan: str) -> bool:
-        has_symptom = property_of(violation) in self.checks and re.search(self.symptom, violation, re.DOTALL)
-        return bool(has_symptom and re.search(self.fault, plan))
+        has_check = self.checks is None or property_of(violation) in self.checks
+        return bool(
+            violation and has_check and re.search(self.symptom, violation, re.S) and re.search(self.fault, plan)
+        )
 
 
 @dataclass(frozen=True)
@@ -72,7 +83,7 @@ class Hunt:
 @dataclass
 class Catalogue:
     versions: dict[str, Version] = field(default_factory=dict)
-    bugs: dict[int, Bug] = field(default_factory=dict)
+    bugs: dict[str, Bug] = field(default_factory=dict)
     hunts: list[Hunt] = field(default_factory=list)
 
     def add(self, versions: dict[str, Any], pip: Sequence[str] = (), bugs: Any = (), hunts: Any = ()) -> None:
@@ -81,16 +92,19 @@ class Catalogue:
                 raise ValueError(f"the version {name} is defined twice")
             self.versions[name] = Version(name, **{"pip": pip, **keys})
         for bug in (Bug(**keys) for keys in bugs):
-            if bug.number in self.bugs:
-                raise ValueError(f"bug {bug.number} is defined twice")
+            if bug.name in self.bugs:
+                raise ValueError(f"bug {bug.name} is defined twice")
+            if bug.group not in GROUPS:
+                raise ValueError(f"bug {bug.name} has the group {bug.group}; choose one of {', '.join(GROUPS)}")
             re.compile(bug.symptom)
-            self.require(bug.experiment, bug.affected, bug.fixed)
-            self.bugs[bug.number] = bug
+            if not bug.service:
+                self.require(bug.experiment, bug.affected, bug.fixed)
+            self.bugs[bug.name] = bug
         for hunt in (Hunt(**keys) for keys in hunts):
             self.require(hunt.experiment, hunt.version)
             self.hunts.append(hunt)
 
-    def require(self, experiment: str, *versions: str | None) -> None:
+    def require(self, experiment: str, *versions: str) -> None:
         if not (ROOT / experiment).is_file():
             raise ValueError(f"{experiment} does not exist")
         for name in versions:

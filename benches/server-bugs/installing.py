@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from entries import Version
+from measuring import ROOT
 
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 PROGRAM_FOLDERS = ["bin", "sbin", "usr/bin", "usr/sbin"]
@@ -26,7 +27,7 @@ class Unavailable(Exception):
 
 def install(version: Version, cache: Path) -> dict[str, str]:
     """Returns the variables with which an experiment finds this version."""
-    recipe = (version.conda, version.debian, version.packages, version.path)
+    recipe = (version.conda, version.debian, version.packages, version.path, *map(Path.read_bytes, files_of(version)))
     root = cached(cache, version.name, recipe, lambda folder: install_server(version, folder))
     folders = [root / it for it in (WRAPPERS, *version.path, *PROGRAM_FOLDERS) if (root / it).is_dir()]
     if version.pip:
@@ -37,6 +38,10 @@ def install(version: Version, cache: Path) -> dict[str, str]:
     folders.append(Path(sys.executable).parent)
     variables = {name: value.replace("{root}", str(root)) for name, value in version.environment.items()}
     return {"PATH": os.pathsep.join([*map(str, folders), os.environ["PATH"]]), **variables}
+
+
+def files_of(version: Version) -> list[Path]:
+    return sorted(file for pattern in version.sources for file in ROOT.glob(pattern))
 
 
 def cached(cache: Path, name: str, recipe: object, fill: Callable[[Path], None]) -> Path:
@@ -77,6 +82,9 @@ def install_server(version: Version, root: Path) -> None:
         channel = ["--override-channels", "--channel=conda-forge"]
         output_of("micromamba", "create", "--yes", "--prefix", root, *channel, *version.conda)
     root.mkdir(exist_ok=True)
+    for source in filter(lambda file: file.suffix == ".c", files_of(version)):
+        (root / "bin").mkdir(exist_ok=True)
+        output_of("cc", "-O1", "-pthread", source, "-o", root / "bin" / source.stem)
     if version.debian:
         with tempfile.TemporaryDirectory(dir=root) as state:
             apt = Apt(version.debian, Path(state))

@@ -1,12 +1,13 @@
-"""Searches one version of a server with `rumormill explore`, and replays what it finds."""
+"""Searches one version of a server with `rumormill explore --keep-going`, and counts the failing runs by cause."""
 
 import contextlib
 import itertools
 import json
 import re
+import shutil
 import sys
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -15,67 +16,78 @@ from measuring import RUMORMILL
 from metered import Metered
 
 LAST_SEED = 2**64 - 1
-# How `explore` announces a failure before it shrinks it.
-ANNOUNCEMENT = re.compile(r"^shrinking it; until then it is saved as (.*)\n", re.MULTILINE)
+# How `explore` announces the first failure of a cause.
+ANNOUNCEMENT = re.compile(r"; until then it is saved as (.*)\n")
 # The CPU seconds for a replay, and for an interrupted search to end its run and write its report.
 GRACE = 300
-
-# Takes a violation and its saved experiment.
-Filter = Callable[[str, str], bool]
+# A report lists at most this many seeds of a cause.
+LISTED_SEEDS = 10
+OUTCOME = "outcome.json"
+# Begins the result of a replay that has no verdict.
+CANNOT_RUN = "cannot run"
 
 
 @dataclass
-class Failure:
-    # The CPU seconds of the whole search until it was announced.
-    cpu: float
-    # As it was announced, before shrinking.
-    violation: str
-    # The `failure` of `explore --json`.
-    shrunk: dict[str, Any]
-    shrinking_cpu: float
-    # The text of the saved experiment.
-    plan: str
+class Cause:
+    """Failing runs that the search takes for one finding. The first of them stands for all."""
 
-    @property
-    def is_explained(self) -> bool:
-        lines = self.shrunk["explanation"]
-        return bool(lines) and not any(line.startswith("The run could not be explained") for line in lines)
+    seed: int
+    violation: str
+    # The saved experiment of that run.
+    file: str
+    # The CPU seconds of the search until then.
+    cpu: float
+    hits: int = 1
+
+    def shows(self, bug: Bug) -> bool:
+        return bug.matches(self.violation, Path(self.file).read_text())
 
 
 @dataclass
 class Outcome:
     cpu: float = 0
-    # The runs that have ended.
-    seeds: int = 0
-    branches: int = 0
-    find: Failure | None = None
-    # The failures with other symptoms.
-    others: list[Failure] = field(default_factory=list)
-    skipped_checks: list[str] = field(default_factory=list)
-    # That of a run which ended just after the budget. It is no find, but it rules out a pass.
-    late_violation: str | None = None
-    # Why it is neither a find nor a pass.
+    causes: list[Cause] = field(default_factory=list)
+    # Why the search has ended early. It then has no rate.
     error: str | None = None
+    # Why its runs would be no pass, even without a failure.
+    gap: str | None = None
 
-    @property
-    def has_failed(self) -> bool:
-        return bool(self.find or self.others or self.late_violation)
+    def causes_of(self, bug: Bug) -> list[Cause]:
+        return [it for it in self.causes if it.shows(bug)]
 
-    def is_new(self, violation: str) -> bool:
-        return all(property_of(it.violation) != property_of(violation) for it in self.others)
+    def hits(self, bug: Bug) -> int:
+        return sum(it.hits for it in self.causes_of(bug))
+
+    def rate(self, bug: Bug) -> float:
+        """Returns the hits for each CPU minute. No hit counts as half a hit, so that a geometric mean exists."""
+        return 60 * (self.hits(bug) or 0.5) / self.cpu
+
+    def save(self, folder: Path) -> None:
+        (folder / OUTCOME).write_text(json.dumps(asdict(self)))
+
+    @staticmethod
+    def saved_in(folder: Path) -> "Outcome | None":
+        if not (folder / OUTCOME).exists():
+            return None
+        fields = json.loads((folder / OUTCOME).read_text())
+        return Outcome(fields["cpu"], [Cause(**it) for it in fields["causes"]], fields["error"], fields.get("gap"))
 
 
-def violation_of(failure: dict[str, Any]) -> str:
-    if violation := failure["violation"]:
-        return f"violates {violation['property']}: {violation['text']}"
-    return f"outcome: {failure['outcome']}"
-
-
-def saved_violation(plan: str) -> str:
+def announced(file: Path, cpu: float) -> Cause:
     """The announcement has only the first line of a crash report. The saved experiment begins with all of it."""
-    comments = itertools.takewhile(lambda line: not line.startswith("# Saved by"), plan.splitlines())
+    comments = itertools.takewhile(lambda line: not line.startswith("# Found by"), file.read_text().splitlines())
     text = "\n".join(line[2:] for line in comments if line.startswith("#"))
-    return re.sub(r"^.*? with seed \d+ ", "", text).strip()
+    seed, _, violation = text.partition(" with seed ")[2].partition(" ")
+    # The search removes its own file when it ends.
+    copy = shutil.copy(file, file.with_name(f"first-{file.name}"))
+    return Cause(int(seed), violation.strip(), str(copy), cpu)
+
+
+def count_hits(cause: Cause, reported: Sequence[dict[str, Any]]) -> None:
+    """A seed and its branches count once, as far as the report lists the seeds."""
+    for it in reported:
+        if it["seeds"][0] == cause.seed and it["cause"] == property_of(cause.violation):
+            cause.hits = len(it["seeds"]) if len(it["seeds"]) < LISTED_SEEDS else it["count"]
 
 
 def report_in(file: Path) -> dict[str, Any]:
@@ -96,81 +108,46 @@ class Subject:
     folder: Path
 
     def start(self, output: Path, *arguments: str) -> contextlib.closing[Metered]:
-        self.folder.mkdir(parents=True, exist_ok=True)
         return contextlib.closing(Metered([RUMORMILL, *arguments, "--threads=1", "--json"], self.variables, output))
 
-    def search(self, bug: Bug | None, first_seed: int, budget: float, shrinking: float) -> Outcome:
-        """Goes on past other failures until one has the bug's symptom. Only that one is shrunk.
-
-        Without a bug it uses its whole budget, and shrinks the first failure of each property.
-        """
+    def search(self, first_seed: int, budget: float, is_enough: Callable[[Outcome], bool]) -> Outcome:
+        """Searches until the budget is used or the outcome is enough. It shrinks nothing."""
         outcome = Outcome()
-        is_wanted: Filter = bug.matches if bug else lambda violation, _: outcome.is_new(violation)
-        while outcome.cpu < budget:
-            report, failure = self.explore(outcome, is_wanted, first_seed, budget, shrinking)
-            if failure is None:
-                break
-            print(f"  after {failure.cpu:.0f} CPU s: {failure.violation[:200]}", file=sys.stderr)
-            if bug and bug.matches(failure.violation, failure.plan):
-                outcome.find = failure
-                break
-            outcome.others.append(failure)
-            # An old version has other bugs too, and a user would look past them.
-            name = property_of(failure.violation)
-            if bug and name not in bug.checks and name in report["checked"]:
-                outcome.skipped_checks.append(name)
-            # A failure in a branch can belong to a seed before the last one that was tried.
-            first_seed = max(failure.shrunk["seed"] + 1, first_seed + report["held"])
-        if not outcome.seeds and not outcome.error:
-            outcome.error = "no run ended within the budget"
-        return outcome
-
-    def explore(
-        self, outcome: Outcome, is_wanted: Filter, first_seed: int, budget: float, shrinking: float
-    ) -> tuple[dict[str, Any], Failure | None]:
-        """Runs one `explore`, and adds its work to `outcome`. Returns its report, and a failure within the budget."""
-        output = self.folder / f"from-seed-{first_seed}.json"
-        options = [f"--seeds={first_seed}..{LAST_SEED}", f"--failures={self.folder}", *self.arguments]
-        options += [f"--skip-check={name}" for name in outcome.skipped_checks]
+        output = self.folder / "report.json"
+        options = [f"--seeds={first_seed}..{LAST_SEED}", f"--failures={self.folder}", "--keep-going", *self.arguments]
         with self.start(output, "explore", str(self.experiment), *options) as command:
-            announcement = next(filter(None, map(ANNOUNCEMENT.search, command.run_for(budget - outcome.cpu))), None)
-            searching_cpu, is_in_time = command.cpu, bool(announcement) or command.has_ended
-            violation = None
-            if announcement:
-                # The file is gone if shrinking is already over.
-                with contextlib.suppress(FileNotFoundError):
-                    plan = (self.folder / announcement[1]).read_text()
-                    violation = saved_violation(plan)
-                if violation is None or is_wanted(violation, plan):
-                    command.wait(shrinking)
+            for errors in command.run_for(budget):
+                for file in ANNOUNCEMENT.findall(errors)[len(outcome.causes) :]:
+                    outcome.causes.append(announced(self.folder / file, command.cpu))
+                    print(f"  after {command.cpu:.0f} CPU s: {outcome.causes[-1].violation[:200]}", file=sys.stderr)
+                if is_enough(outcome):
+                    break
+            outcome.cpu = command.cpu
             command.interrupt()
             command.wait(GRACE)
         output.with_suffix(".log").write_text(command.errors)
 
-        outcome.cpu += searching_cpu
         report = report_in(output)
         if "summary" not in report:
             outcome.error = str(report.get("error") or command.errors.strip() or "the search left no report")
-            return report, None
-        outcome.seeds += report["held"]
-        outcome.branches += report["summary"]["branches"]
-        if (shrunk := report["failure"]) and is_in_time:
-            outcome.seeds += shrunk["branched_at_s"] is None
-            plan = (self.folder / shrunk["file"]).read_text()
-            shrinking_cpu = command.cpu - searching_cpu
-            return report, Failure(outcome.cpu, violation or violation_of(shrunk), shrunk, shrinking_cpu, plan)
-        if shrunk:
-            outcome.late_violation = violation_of(shrunk)
-        elif obstacle := report["nondeterminism"] or report["inconclusive"]:
-            outcome.error = obstacle["text"]
-        return report, None
+        elif report["nondeterminism"]:
+            outcome.error = report["nondeterminism"]["text"]
+        elif report["inconclusive"]:
+            outcome.gap = report["inconclusive"]["text"]
+        elif not report["held"] and not outcome.causes:
+            outcome.gap = "no run ended within the budget"
+        for cause in outcome.causes:
+            count_hits(cause, report.get("causes", []))
+        return outcome
 
-    def replays(self, failure: Failure) -> bool:
-        """Whether the saved experiment ends with the very violation that the search reported."""
+    def replay(self) -> str | None:
+        """Returns how the experiment, which is a saved one, fails. Returns None if it passes."""
         output = self.folder / "replay.json"
-        with self.start(output, "run", failure.shrunk["file"], "--no-record") as command:
+        with self.start(output, "run", str(self.experiment), "--no-record") as command:
             command.wait(GRACE)
         report = report_in(output)
-        violations = report.get("violations") or [None]
-        replayed = [violation_of({"violation": it, "outcome": report.get("outcome")}) for it in violations]
-        return violation_of(failure.shrunk) in replayed
+        if violations := report.get("violations"):
+            return f"violates {violations[0]['property']}: {violations[0]['text']}"
+        if "outcome" not in report:
+            return f"{CANNOT_RUN}: {report.get('error') or command.errors.strip()}"
+        return None if report["outcome"] == "completed" else f"outcome: {report['outcome']}"

@@ -1,4 +1,4 @@
-HOSTS = hosts(1, ["./early_removal", "{version}"], environment = {"HOST_NUMBER": "{host_number}"})
+HOSTS = hosts(1, ["early_removal", "{version}"], environment = {"HOST_NUMBER": "{host_number}"})
 
 experiment(
     title = "early_removal",

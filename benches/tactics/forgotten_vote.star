@@ -1,4 +1,4 @@
-COMMAND = ["./forgotten_vote", "{version}"]
+COMMAND = ["forgotten_vote", "{version}"]
 SERVERS = ["a", "b", "c"]
 HOSTS = [
     hosts(SERVERS, COMMAND, environment = {"HOST_NUMBER": "{host_number}"}),

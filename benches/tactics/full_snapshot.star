@@ -1,4 +1,4 @@
-COMMAND = ["./full_snapshot", "{version}"]
+COMMAND = ["full_snapshot", "{version}"]
 SERVERS = ["db"]
 HOSTS = [
     hosts(SERVERS, COMMAND, environment = {"HOST_NUMBER": "{host_number}"}, restart = "on-failure"),

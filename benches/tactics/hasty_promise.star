@@ -1,4 +1,4 @@
-COMMAND = ["./hasty_promise", "{version}"]
+COMMAND = ["hasty_promise", "{version}"]
 ENVIRONMENT = {"HOST_NUMBER": "{host_number}"}
 HOSTS = [
     hosts(3, COMMAND, environment = ENVIRONMENT, ready = 7000),

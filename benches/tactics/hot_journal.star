@@ -1,4 +1,4 @@
-COMMAND = ["./hot_journal", "{version}"]
+COMMAND = ["hot_journal", "{version}"]
 SERVERS = ["db"]
 HOSTS = [
     hosts(SERVERS, COMMAND, environment = {"HOST_NUMBER": "{host_number}"}),

@@ -1,4 +1,4 @@
-HOSTS = hosts(1, ["./lapped_ring", "{version}"], environment = {"HOST_NUMBER": "{host_number}"})
+HOSTS = hosts(1, ["lapped_ring", "{version}"], environment = {"HOST_NUMBER": "{host_number}"})
 
 experiment(
     title = "lapped_ring",

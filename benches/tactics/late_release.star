@@ -1,4 +1,4 @@
-HOSTS = hosts(3, ["./late_release", "{version}"], environment = {"HOST_NUMBER": "{host_number}"})
+HOSTS = hosts(3, ["late_release", "{version}"], environment = {"HOST_NUMBER": "{host_number}"})
 
 experiment(
     title = "late_release",

@@ -1,4 +1,4 @@
-HOSTS = hosts(1, ["./long_backup", "{version}"], environment = {"HOST_NUMBER": "{host_number}"})
+HOSTS = hosts(1, ["long_backup", "{version}"], environment = {"HOST_NUMBER": "{host_number}"})
 
 experiment(
     title = "long_backup",

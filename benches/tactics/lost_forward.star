@@ -1,4 +1,4 @@
-HOSTS = hosts(2, ["./lost_forward", "{version}"], environment = {"HOST_NUMBER": "{host_number}"})
+HOSTS = hosts(2, ["lost_forward", "{version}"], environment = {"HOST_NUMBER": "{host_number}"})
 
 experiment(
     title = "lost_forward",

@@ -1,4 +1,4 @@
-COMMAND = ["./overtaken_flush", "{version}"]
+COMMAND = ["overtaken_flush", "{version}"]
 SERVERS = ["db"]
 HOSTS = [
     hosts(SERVERS, COMMAND, environment = {"HOST_NUMBER": "{host_number}"}),

@@ -1,4 +1,4 @@
-COMMAND = ["./reused_stamp", "{version}"]
+COMMAND = ["reused_stamp", "{version}"]
 ENVIRONMENT = {"HOST_NUMBER": "{host_number}"}
 HOSTS = [
     hosts(3, COMMAND, environment = ENVIRONMENT, ready = 7000),

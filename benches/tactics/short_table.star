@@ -1,4 +1,4 @@
-HOSTS = hosts(3, ["./short_table", "{version}"], environment = {"HOST_NUMBER": "{host_number}"})
+HOSTS = hosts(3, ["short_table", "{version}"], environment = {"HOST_NUMBER": "{host_number}"})
 
 experiment(
     title = "short_table",

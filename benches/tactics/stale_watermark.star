@@ -1,4 +1,4 @@
-COMMAND = ["./stale_watermark", "{version}"]
+COMMAND = ["stale_watermark", "{version}"]
 SERVERS = ["a", "b", "c"]
 HOSTS = [
     hosts(SERVERS, COMMAND, environment = {"HOST_NUMBER": "{host_number}"}),

@@ -1,4 +1,4 @@
-COMMAND = ["./swept_blob", "{version}"]
+COMMAND = ["swept_blob", "{version}"]
 SERVERS = ["db"]
 HOSTS = [
     hosts(SERVERS, COMMAND, environment = {"HOST_NUMBER": "{host_number}"}),

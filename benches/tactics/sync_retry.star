@@ -1,4 +1,4 @@
-COMMAND = ["./sync_retry", "{version}"]
+COMMAND = ["sync_retry", "{version}"]
 SERVERS = ["db"]
 HOSTS = [
     hosts(SERVERS, COMMAND, environment = {"HOST_NUMBER": "{host_number}"}, restart = "on-failure"),

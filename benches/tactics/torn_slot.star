@@ -1,4 +1,4 @@
-COMMAND = ["./torn_slot", "{version}"]
+COMMAND = ["torn_slot", "{version}"]
 SERVERS = ["db"]
 HOSTS = [
     hosts(SERVERS, COMMAND, environment = {"HOST_NUMBER": "{host_number}"}),

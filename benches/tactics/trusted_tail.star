@@ -1,4 +1,4 @@
-COMMAND = ["./trusted_tail", "{version}"]
+COMMAND = ["trusted_tail", "{version}"]
 SERVERS = ["db"]
 HOSTS = [
     hosts(SERVERS, COMMAND, environment = {"HOST_NUMBER": "{host_number}"}),

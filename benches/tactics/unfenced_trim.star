@@ -1,4 +1,4 @@
-COMMAND = ["./unfenced_trim", "{version}"]
+COMMAND = ["unfenced_trim", "{version}"]
 SERVERS = ["a", "b"]
 HOSTS = [
     hosts(SERVERS, COMMAND, environment = {"HOST_NUMBER": "{host_number}"}),

@@ -1,7 +1,7 @@
 """The runner of benches/server-bugs, with a stand-in for the binary, and with one real bug."""
 
+import json
 import os
-import re
 import subprocess
 import sys
 from pathlib import Path
@@ -12,39 +12,36 @@ pytestmark = pytest.mark.skipif(sys.version_info < (3, 11) or sys.platform != "l
 
 RUNNER = Path(__file__).parents[2] / "benches/server-bugs/run.py"
 
-# Seeds 1 and 2 of the broken version fail. Otherwise only a child uses CPU time, until the search is interrupted.
+# The broken version fails in two ways. Then only a child uses CPU time, until the search is interrupted.
 BINARY = r"""
 import json, os, signal, subprocess, sys
 
 def violation(seed):
     return {"property": ["order", "durable"][seed - 1], "text": f"it crashed\nin frame {seed}"}
 
+is_broken = os.environ.get("BROKEN")
+if sys.argv[1] == "run" and os.environ.get("CANNOT_REPLAY"):
+    sys.exit("no such file")
 if sys.argv[1] == "run":
-    print(json.dumps({"violations": [violation(2)]}))
-    sys.exit(1)
+    print(json.dumps({"violations": [violation(2)]} if is_broken else {"outcome": "completed"}))
+    sys.exit()
+if os.environ.get("REFUSES"):
+    sys.exit("no such file")
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
-seed = int(sys.argv[3].removeprefix("--seeds=").partition(".")[0])
-report = {"held": 0, "summary": {"branches": 0}, "failure": None, "nondeterminism": None, "inconclusive": None}
-report["checked"] = ["order", "durable"]
+report = {"summary": {}, "causes": [], "nondeterminism": None, "inconclusive": None}
+report["held"] = 0 if os.environ.get("SLOW") else 5
 print(*sys.argv, os.environ.get("LD_LIBRARY_PATH"), file=sys.stderr)
 if os.environ.get("SPINS"):
     report["inconclusive"] = {"text": "a run did not end"}
-if os.environ.get("BROKEN") and seed <= 2:
-    comment = "x with seed 1 violates {property}: {text}".format(**violation(seed))
-    with open("saved.star", "w") as file:
+for seed in [1, 2] if is_broken else []:
+    comment = "x with seed {} violates {property}: {text}\n\nFound by fsync".format(seed, **violation(seed))
+    with open(f"{seed}.star", "w") as file:
         file.writelines(f"# {line}\n" for line in comment.splitlines())
-    print("shrinking it; until then it is saved as saved.star", file=sys.stderr)
-    report["failure"] = dict(
-        seed=seed, violation=violation(seed), branched_at_s=None, file="saved.star",
-        was={"faults": 9}, tally={"faults": 2, "operations": 3}, minimal=True, explanation=["why"],
-    )
-else:
-    child = subprocess.Popen([sys.executable, "-c", "import time\nwhile time.process_time() < 5: pass"])
-    signal.sigwait([signal.SIGINT])
-    child.kill()
-    report["held"] = 5
-    if os.environ.get("LATE"):
-        report["failure"] = {"violation": violation(2)}
+    print(f"it will be shrunk at the end; until then it is saved as {seed}.star", file=sys.stderr)
+    report["causes"].append({"cause": violation(seed)["property"], "count": 5, "seeds": [seed, 7, 8]})
+child = subprocess.Popen([sys.executable, "-c", "import time\nwhile time.process_time() < 5: pass"])
+signal.sigwait([signal.SIGINT])
+child.kill()
 print(json.dumps(report))
 """
 
@@ -52,12 +49,14 @@ CATALOGUE = """
 versions.old.environment.BROKEN = "{root}"
 versions.new = {}
 versions.spinning.environment.SPINS = "{root}"
-versions.late.environment.LATE = "{root}"
+versions.slow.environment.SLOW = "{root}"
+versions.unrepeatable.environment = { BROKEN = "{root}", CANNOT_REPLAY = "{root}" }
+versions.refusing.environment.REFUSES = "{root}"
 versions.absent.conda = ["server"]
 [[bugs]]
-number = 1
+name = "1"
 title = "A loss"
-source = "link"
+group = "tuning"
 experiment = "examples/servers/redis.star"
 checks = ["durable"]
 """
@@ -68,68 +67,92 @@ def run(*arguments, timeout=120, **variables):
     return subprocess.run(command, env={**os.environ, **variables}, capture_output=True, text=True, timeout=timeout)
 
 
+def cells(ended, name):
+    (line,) = [line for line in ended.stdout.splitlines() if line.startswith(f"| {name} |")]
+    return [cell.strip() for cell in line.split("|")[1:-1]]
+
+
 @pytest.fixture
 def benchmark(tmp_path):
     binary = tmp_path / "binary"
     binary.write_text(f"#!{sys.executable}{BINARY}")
     binary.chmod(0o755)
 
-    def start(keys, *arguments):
+    def start(keys, *arguments, results="results"):
         (tmp_path / "server.toml").write_text(CATALOGUE + keys)
-        folders = [f"--{name}={tmp_path}" for name in ("catalogue", "cache", "results")]
-        return run(*folders, "--budget=1", "--replays=2", *arguments, RUMORMILL_BENCH_PROGRAM=binary, PATH=tmp_path)
+        folders = [f"--catalogue={tmp_path}", f"--cache={tmp_path}", f"--results={tmp_path / results}"]
+        return run(*folders, "--budget=1", *arguments, RUMORMILL_BENCH_PROGRAM=binary, PATH=tmp_path)
 
     return start
 
 
-def test_a_find_has_the_symptom_replays_and_is_fixed(benchmark, tmp_path, monkeypatch):
+def test_a_seed_with_the_symptom_is_one_hit_and_has_a_witness(benchmark, tmp_path, monkeypatch):
     monkeypatch.setenv("LD_LIBRARY_PATH", "/of/cargo", prepend=os.pathsep)
-    ended = benchmark('affected = "old"\nfixed = "new"\nsymptom = "durable.*frame 2"', "--check")
+    ended = benchmark('affected = "old"\nfixed = "new"\nsymptom = "durable.*frame 2$"', "--check", "--witness")
     assert ended.returncode == 0, ended.stderr
-    assert "| found; other symptoms: 1 of `order` |" in ended.stdout
-    assert "| 2 of 2 | new: passes (" in ended.stdout
-    (log,) = tmp_path.glob("bug-1-*/from-seed-2.log")
-    assert "--skip-check=order" in log.read_text()
-    assert "/of/cargo" not in log.read_text()
+    *_, hits, _, _, witness, others = cells(ended, "1")
+    assert (hits, witness, others) == ("3", "repeats; new passes", "3 of `order`")
+    assert "/of/cargo" not in (tmp_path / "results/1/report.log").read_text()
 
 
-def test_a_version_that_fixes_two_bugs_is_searched_once(benchmark, tmp_path):
-    keys = 'affected = "old"\nfixed = "new"\n'
-    second = CATALOGUE[CATALOGUE.index("[[bugs]]") :].replace("number = 1", "number = 2")
-    assert benchmark(keys + second + keys).stdout.count("| new: passes (") == 2
-    assert len(list(tmp_path.glob("fixed-*"))) == 1
-
-
-def test_an_inconclusive_search_confirms_nothing(benchmark):
-    ended = benchmark('affected = "old"\nfixed = "spinning"')
+def test_a_plan_that_fails_on_the_fixed_version_is_no_witness(benchmark):
+    ended = benchmark('affected = "old"\nfixed = "old"', "--check", "--witness")
     assert ended.returncode == 1
-    assert "| spinning: undecided: a run did not end (" in ended.stdout
+    assert "| repeats; **old violates durable" in ended.stdout
 
 
-def test_a_failure_just_after_the_budget_is_no_find_no_pass_and_no_error(benchmark):
-    ended = benchmark('affected = "late"\nfixed = "late"')
-    assert ended.returncode == 0
-    assert "| missed; just after the budget, a run violates durable" in ended.stdout
-    assert "passes" not in ended.stdout
+def test_a_replay_that_cannot_run_is_no_witness(benchmark):
+    any_failure = CATALOGUE[CATALOGUE.index("[[bugs]]") :].replace('"1"', '"2"').replace('checks = ["durable"]', "")
+    ended = benchmark(f'affected = "old"\n{any_failure}affected = "unrepeatable"', "2", "--check", "--witness")
+    assert (cells(ended, "2")[-2], ended.returncode) == ("**does not repeat**", 1)
 
 
-def test_other_symptoms_are_no_find(benchmark):
-    ended = benchmark('affected = "old"\nsymptom = "stale"\nheld_out = true', "--check")
+def test_a_witness_needs_its_fixed_version(benchmark):
+    ended = benchmark('affected = "old"\nfixed = "absent"', "--check", "--witness")
+    assert (cells(ended, "1")[-2], ended.returncode) == ("repeats; **absent is not installed**", 1)
+
+
+def test_no_hit_counts_as_half_a_hit_beside_a_baseline(benchmark, tmp_path):
+    benchmark('affected = "new"', results="before")
+    ended = benchmark('affected = "old"', f"--baseline={tmp_path / 'before'}")
+    cpu = [json.loads((tmp_path / it / "1/outcome.json").read_text())["cpu"] for it in ["results", "before"]]
+    assert float(cells(ended, "tuning, with faults")[2]) == pytest.approx(3 / cpu[0] / (0.5 / cpu[1]), abs=0.01)
+
+
+def test_two_bugs_of_one_version_share_a_search(benchmark, tmp_path):
+    second = CATALOGUE[CATALOGUE.index("[[bugs]]") :].replace('"1"', '"2"').replace("durable", "order")
+    ended = benchmark(f'affected = "old"\n{second}affected = "old"', "--until-found", "--check")
+    assert ended.returncode == 0, ended.stderr
+    assert [cells(ended, name)[4] for name in "12"] == ["3", "3"]
+    assert len(list(tmp_path.glob("results/*/report.json"))) == 1
+
+
+def test_a_search_that_cannot_run_has_no_rate(benchmark):
+    ended = benchmark('affected = "refusing"')
     assert ended.returncode == 1
-    assert "| Held-out bug |" in ended.stdout
-    assert "| missed; other symptoms: 1 of `order`, 1 of `durable` |" in ended.stdout
+    assert cells(ended, "1")[-2:] == ["not measured", "undecided: no such file"]
 
 
-def test_a_symptom_without_its_fault_is_no_find(benchmark):
-    assert "| missed; other symptoms: " in benchmark('affected = "old"\nfault = "fsync"').stdout
-
-
-def test_a_hunt_goes_on_past_its_failures(benchmark):
-    hunt = '[[hunts]]\nexperiment = "examples/servers/redis.star"\nversion = "old"'
-    ended = benchmark(f'affected = "old"\nsymptom = ""\n{hunt}', "--hunt", "--check")
+@pytest.mark.parametrize("demand", ['symptom = "stale"', 'fault = "crash\\\\("'])
+def test_other_failures_are_no_hits(benchmark, demand):
+    ended = benchmark(f'affected = "old"\n{demand}', "--check")
     assert ended.returncode == 1
-    assert "| fails: 1 of `order`, 1 of `durable` |" in ended.stdout
-    assert "| 7 + 0 |" in ended.stdout
+    assert (cells(ended, "1")[4], cells(ended, "1")[-1]) == ("0", "3 of `order`; 3 of `durable`")
+
+
+@pytest.mark.parametrize(
+    ("version", "failures", "code"),
+    [
+        ("old", "3 of `order`; 3 of `durable`", 1),
+        ("spinning", "undecided: a run did not end", 1),
+        ("slow", "undecided: no run ended within the budget", 1),
+        ("new", "none", 0),
+    ],
+)
+def test_a_hunt_passes_only_without_failures_and_gaps(benchmark, version, failures, code):
+    hunt = f'[[hunts]]\nexperiment = "examples/servers/redis.star"\nversion = "{version}"'
+    ended = benchmark(f'affected = "old"\n{hunt}', "--hunt", "--check")
+    assert (cells(ended, "redis.star")[-1], ended.returncode) == (failures, code)
 
 
 def test_what_cannot_be_installed_is_skipped(benchmark):
@@ -158,26 +181,14 @@ def test_the_shipped_catalogue_is_valid():
 
 
 def test_the_default_search_finds_the_lost_update_of_mariadb(tmp_path):
-    options = ["--check", "--fixed-budget=0", "--replays=1", f"--results={tmp_path}"]
-    ended = run("15", *options, timeout=1200, RUMORMILL_BENCH_PROGRAM=os.environ.get("RUMORMILL", "rumormill"))
+    options = ["--check", "--until-found", "--budget=900", f"--results={tmp_path / 'results'}"]
+    ended = run("15", *options, timeout=1800, RUMORMILL_BENCH_PROGRAM=os.environ.get("RUMORMILL", "rumormill"))
     assert ended.returncode == 0, ended.stdout + ended.stderr
-    assert "1 of 1 found, and 1 confirmed" in ended.stdout
 
 
-def tactics_without_damage(*options):
-    script = RUNNER.with_name("tactics.py")
-    options = ["--programs=short_table", "--without=damage", "--starts=1", "--seeds=100", *options]
-    variables = {**os.environ, "RUMORMILL_BENCH_PROGRAM": os.environ.get("RUMORMILL", "rumormill")}
-    return subprocess.check_output([sys.executable, "-B", script, *options], env=variables, text=True)
-
-
-def test_a_bug_is_found_only_with_its_tactics():
-    table = tactics_without_damage()
-    assert "| nothing | missed |" not in table
-    assert "| damage | missed |" in table
-
-
-def test_failing_seeds_are_counted():
-    table = tactics_without_damage("--keep-going")
-    assert re.search(r"\| nothing \| [1-9]\d? \|", table)
-    assert "| damage | 0 |" in table
+def test_a_bug_is_found_only_with_its_tactics(tmp_path):
+    program = os.environ.get("RUMORMILL", "rumormill")
+    for without, code in [("", 0), ("damage", 1)]:
+        options = ["short_table", "--check", "--until-found", "--witness", f"--results={tmp_path / str(code)}"]
+        ended = run(*options, RUMORMILL_BENCH_PROGRAM=program, RUMORMILL_SEARCH_WITHOUT=without)
+        assert ended.returncode == code, ended.stdout + ended.stderr

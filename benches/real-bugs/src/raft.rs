@@ -223,7 +223,7 @@ impl Protocol for Raft {
             }
             Request::Call(call) => {
                 self.replica.waiting.insert(call.id);
-                self.node.propose(Vec::new(), postcard::to_stdvec(&call).expect("a call can be encoded"))
+                self.node.propose(Vec::new(), postcard::to_vec(&call).expect("a call can be encoded"))
             }
             Request::Change(change_type, node_id) => {
                 self.node.propose_conf_change(Vec::new(), ConfChange { change_type, node_id, ..ConfChange::default() })

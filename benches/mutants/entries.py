@@ -1,1 +1,0 @@
-../server-bugs/entries.py
