@@ -239,7 +239,7 @@ impl Dht {
 
 impl ReplicaBatch {
     /// Returns the versions with their timestamps converted to the local clock.
-    fn received(self, now: rumormill_core::Instant) -> impl Iterator<Item = (Id, Versions)> {
+    pub(super) fn received(self, now: rumormill_core::Instant) -> impl Iterator<Item = (Id, Versions)> {
         let sent = self.now;
         self.copies.into_iter().map(move |(key, versions)| (key, versions.moved(sent, now)))
     }

@@ -67,6 +67,8 @@ pub enum InjectedBug {
     LeavingNodesStore,
     /// A node reports a key as missing even when all of the key's replicas are down.
     NoCoverage,
+    /// A former replica gets no further writes, although it still covers their keys.
+    NoForwarding,
     /// Tombstones expire after 100 ms, before every replica has them, so deleted values come back.
     ForgetsTombstones,
 }
@@ -113,6 +115,7 @@ fn injected_bug(parameters: &Parameters) -> Result<Option<InjectedBug>, Paramete
         ("answers-alone", InjectedBug::AnswersAlone),
         ("leaving-nodes-store", InjectedBug::LeavingNodesStore),
         ("no-coverage", InjectedBug::NoCoverage),
+        ("no-forwarding", InjectedBug::NoForwarding),
         ("forgets-tombstones", InjectedBug::ForgetsTombstones),
     ];
     one_of(parameters, "bug", &bugs)

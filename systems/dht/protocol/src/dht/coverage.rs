@@ -132,7 +132,7 @@ impl Dht {
         self.set_fragments(cx, fragments);
     }
 
-    fn tracks_coverage(&self, cx: &Context<'_, Self>) -> bool {
+    pub(super) fn tracks_coverage(&self, cx: &Context<'_, Self>) -> bool {
         let is_injected = cx.config.flaw == Some(InjectedBug::NoCoverage);
         self.ring.virtual_nodes().nth(1).is_none() && !is_injected
     }
@@ -146,6 +146,11 @@ impl Dht {
     pub(super) fn covered_ranges(&self, cx: &Context<'_, Self>) -> impl Iterator<Item = Range> + use<'_> {
         let arc = self.coverage.record.arc().filter(|_| self.tracks_coverage(cx));
         self.coverage.fragments.iter().copied().chain(arc)
+    }
+
+    /// Whether `key` lies in a fragment or in the covered arc.
+    pub(super) fn covers(&self, cx: &Context<'_, Self>, key: Id) -> bool {
+        self.covered_ranges(cx).any(|range| range.has(key))
     }
 
     /// Returns a covered range whose beginning must be handed off: a fragment that this node does not own, or an arc

@@ -119,7 +119,7 @@ impl Dht {
 
     /// Whether a key must go. A covered one stays until its coverage has been handed off.
     fn is_misplaced(&self, cx: &Context<'_, Self>, lease: Duration, key: Id) -> bool {
-        !self.is_responsible(cx.now, lease, key) && !self.covered_ranges(cx).any(|range| range.has(key))
+        !self.is_responsible(cx.now, lease, key) && !self.covers(cx, key)
     }
 
     fn next_misplaced_key(&mut self, cx: &Context<'_, Self>, lease: Duration) -> Option<Id> {

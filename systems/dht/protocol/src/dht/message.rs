@@ -21,6 +21,9 @@ pub(super) const IS_NEW: u64 = 1 << 63;
 /// The ticket bit that marks a [`Message::Compare`] as the end of a handoff from a node that covered the range.
 pub(super) const COVERS: u64 = 1 << 63;
 
+/// The ticket of a [`Message::Push`] to a former replica, and of the [`Message::PushAck`] that declines further ones.
+pub(super) const FORWARDED: u64 = 1 << 63;
+
 /// A message between nodes. `ticket` is a request ID, which the response echoes. It identifies a call at its
 /// coordinator, or a request in an anti-entropy session.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -14,6 +14,7 @@ mod attack;
 mod config;
 mod coordinator;
 mod coverage;
+mod former_replicas;
 mod garbage_collection;
 mod hinted_handoff;
 mod key_store;
@@ -76,6 +77,8 @@ pub struct Dht {
     #[serde(rename = "charges")]
     owned_ranges: owned_ranges::OwnedRanges,
     coverage: coverage::Coverage,
+    /// The successors beyond the replicas that may still cover keys of this node.
+    former_replicas: Vec<PeerId>,
     sessions: anti_entropy::Sessions,
     #[serde(rename = "strays")]
     handoff: hinted_handoff::HintedHandoff,
@@ -174,6 +177,7 @@ impl Dht {
                     self.show_replicas(cx);
                     cx.indicate(Indication::Moved);
                     self.note_ring_size(cx, false);
+                    self.reset_former_replicas(cx);
                     self.moved(cx);
                 }
                 ring::Indication::Misbehaved { peer, why } => cx.indicate(Indication::Misbehaved { peer, why }),
@@ -224,6 +228,8 @@ impl Dht {
             Message::CompareResponse { ticket, answer } => self.handle_compared(cx, from, ticket, answer),
             Message::Pull { ticket, keys } => self.fetch(cx, from, ticket, keys),
             Message::PullResponse { ticket, keys, copies } => self.handle_fetched(cx, from, ticket, keys, copies),
+            Message::Push { ticket: message::FORWARDED, copies } => self.handle_forwarded(cx, from, copies),
+            Message::PushAck { ticket: message::FORWARDED } => self.former_replicas.retain(|&peer| peer != from),
             Message::Push { ticket, copies } => self.take(cx, from, ticket, copies),
             Message::PushAck { ticket } => self.handle_taken(cx, from, ticket),
         }
@@ -261,6 +267,7 @@ impl Launch for Dht {
             calls: coordinator::Calls::default(),
             owned_ranges: owned_ranges::OwnedRanges::default(),
             coverage: coverage::Coverage::default(),
+            former_replicas: Vec::new(),
             sessions: anti_entropy::Sessions::default(),
             handoff: hinted_handoff::HintedHandoff::default(),
             rate_limits: admission::RateLimits::default(),
@@ -319,6 +326,8 @@ impl Protocol for Dht {
         });
         cx.show_requests(&visualization::REQUESTS);
         self.load_coverage(cx, was_member);
+        // The bootstrap nodes cover only what they replicate.
+        self.former_replicas.clear();
         self.note_ring_size(cx, false);
         self.moved(cx);
     }

@@ -55,6 +55,7 @@ impl Dht {
         if self.key_store.write(cx, key, write).is_err() {
             return self.send_or_handle(cx, from, Message::WriteRefused { ticket });
         }
+        self.forward_to_former_replicas(cx, key);
         self.replicate(cx, (from, ticket), key, others);
         let versions = self.key_store.read(cx, key);
         // Withhold the causal context if there are siblings, so that the client cannot overwrite values it never read.
@@ -84,6 +85,10 @@ impl Dht {
         }
         self.protect(key, &versions);
         self.key_store.merge(cx, key, &versions);
+        // Reads of blocks do not rely on coverage.
+        if versions.block().is_none() {
+            self.forward_to_former_replicas(cx, key);
+        }
         self.send_or_handle(cx, peer, Message::ReplicateAck { ticket, seen: None });
     }
 
