@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rumormill::sim::{Simulation, StopRule};
 use rumormill_core::plan::{DiskFate, DiskFault, Fault, Peers};
-use rumormill_core::{Instant, Launch as _, Value};
+use rumormill_core::{Instant, Launch as _, Rng, Value};
 use rumormill_dht_protocol::Dht;
 use rumormill_dht_protocol::dht::{Options, Request};
 use rumormill_dht_protocol::ring::Id;
@@ -106,6 +106,38 @@ fn no_node_reports_an_unreachable_key_as_missing() {
             skip_a_week(&mut simulation);
         }
     }
+}
+
+/// Writes keys while a ring grows, stops all nodes, and restarts them at different times. Returns how many reads then
+/// miss a key.
+fn misses_after_growth_and_restart(seed: u64, bug: &str) -> usize {
+    let mut rng = Rng::new(seed);
+    let peers = 5 + rng.below(4) as u32;
+    let every = |ms| Value::Span(Duration::from_millis(ms));
+    let world = World::new(seed, peers).with("bootstrap_peers", 1).with("write_quorum", 3).text("bug", bug);
+    let world = world.with("writers", 1).with("operations", 80).with("keys", 100_000);
+    let world = world.set("operation_interval", every(20)).set("join_every", every(100));
+    let mut world = world.set("stabilize_every", every(100)).at(5_000, Fault::Shutdown { peers: Peers::All });
+    for peer in 1..=peers {
+        let late = if peer <= 2 { 0 } else { rng.below(15_000) };
+        world = world.at(5_500 + late, Fault::Restart { peers: one(peer), disk: DiskFate::Kept });
+    }
+    let mut simulation = world.simulation::<Dht>(60, StopRule::TimeLimit);
+    run(&mut simulation, 6);
+    let keys: Vec<Id> = simulation.state(1).unwrap().load().mine().keys().copied().collect();
+    for &key in keys.iter().cycle().take(200) {
+        simulation.request(1, Request::Get { call: 0, key, options: Options::default() });
+        simulation.run_for(Duration::from_millis(100));
+    }
+    run(&mut simulation, 12);
+    simulation.state(1).unwrap().load().false_misses()
+}
+
+#[test]
+fn a_former_replica_does_not_report_a_newer_key_as_missing() {
+    let failing = |bug| Vec::from_iter((1..=40).filter(|&seed| misses_after_growth_and_restart(seed, bug) > 0));
+    assert_eq!(failing("none"), [0; 0]);
+    assert!(!failing("no-forwarding").is_empty());
 }
 
 /// No node waits for a timeout to answer, so the knowledge that a key is missing must reach every new owner.

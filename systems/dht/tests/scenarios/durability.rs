@@ -86,36 +86,6 @@ fn a_restarting_ring_never_reports_a_stored_key_as_missing() {
     });
 }
 
-/// Keys are written while the ring grows, so former replicas still cover them. Then all nodes stop, and return
-/// at different times.
-#[test]
-fn a_former_replica_never_reports_a_newer_key_as_missing() {
-    holds_unless_injected("no-forwarding", |seed, bug| {
-        let mut rng = Rng::new(seed);
-        let peers = 5 + rng.below(4) as u32;
-        let world = World::new(seed, peers).with("founders", 1).with("write_quorum", 3).with("writers", 1);
-        let world = world.with("operations", 80).with("keys", 100_000);
-        let world = world.set("pause", Value::Span(Duration::from_millis(20)));
-        let world = world.set("join_every", Value::Span(Duration::from_millis(100))).text("flaw", bug);
-        let world = world.set("stabilize_every", Value::Span(Duration::from_millis(100)));
-        let mut world = world.set("doubt", Value::Flag(true)).at(5_000, Fault::Shutdown { peers: Peers::All });
-        for peer in 1..=peers {
-            let late = if peer <= 2 { 0 } else { rng.below(15_000) };
-            world = world.at(5_500 + late, Fault::Restart { peers: one(peer), disk: DiskFate::Kept });
-        }
-        let mut simulation = world.simulation::<Dht>(60, StopRule::TimeLimit);
-        simulation.run_for(Duration::from_secs(6));
-        let written: Vec<_> = simulation.state(1).unwrap().load().mine().keys().copied().collect();
-        for &key in written.iter().cycle().take(200) {
-            simulation.request(1, Request::Get { call: 0, key, options: Default::default() });
-            simulation.run_for(Duration::from_millis(100));
-        }
-        simulation.run();
-        let misses = simulation.state(1).unwrap().load().false_misses();
-        (misses > 0).then(|| format!("seed {seed}: {misses} reads missed a stored key")).into_iter().collect()
-    });
-}
-
 /// In this scenario, re-replicating the crashed node's keys takes much longer than the request timeout.
 #[test]
 fn new_keys_stay_available_during_slow_re_replication() {
