@@ -1,13 +1,13 @@
 //! A catalogue of known bugs, from the literature and from this project's history. Every search of a protocol uses the
 //! same settings. Built-in systems use the settings of `rumormill explore`.
 
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rumormill_check::{RUNTIME_PROPERTIES, general};
 use rumormill_community_protocol::{self as community, workload::Communities};
-use rumormill_core::explanation::Explanation;
-use rumormill_core::plan::{Clients, Fault, FaultKind, Nemesis, Peers, Plan};
+use rumormill_core::plan::{Clients, FaultKind, Nemesis, Plan};
 use rumormill_core::{Launch, Parameters, Topology, Value};
 use rumormill_dht_protocol::dht::Dht;
 use rumormill_examples::{abd, chord, paxos, two_phase_commit};
@@ -16,19 +16,6 @@ use rumormill_raft_protocol::{self as raft, ReplicatedLog};
 use rumormill_search::{Search, Subject};
 use rumormill_sim::{Settings, Simulate};
 use rumormill_store_protocol::{self as store, Store, apps::KeyValue};
-
-/// A search strategy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Strategy {
-    /// A fixed list of faults that is the same for every seed.
-    Listed,
-    /// Random faults from a nemesis.
-    Random,
-    /// Random faults from a nemesis, plus correlated faults and branching from rarely covered states.
-    Guided,
-    /// Like `Guided`, over links with sessions.
-    Sessions,
-}
 
 /// A protocol and its bugs.
 pub struct System {
@@ -44,8 +31,8 @@ pub struct System {
 enum Source {
     /// The text of an experiment file, and a function that validates the protocol's parameters.
     Experiment(&'static str, fn(&Parameters) -> bool),
-    /// The cluster sizes to try, and two plans: one without a nemesis and one with it.
-    Plans(&'static [u32], Box<[Plan; 2]>),
+    /// The cluster sizes to try, and their plan.
+    Plan(&'static [u32], Box<Plan>),
 }
 
 fn system<P: Simulate + Clone + serde::Serialize>(
@@ -68,22 +55,14 @@ fn experiment<P: Launch>(source: &'static str) -> Source {
 #[must_use]
 pub fn systems() -> Vec<System> {
     let ms = Duration::from_millis;
-    let random = |draw| Peers::Random { count: 1, draw };
-    let listed = Plan::default()
-        .with_loss(0.1)
-        .with_crash(ms(100)..ms(400), random(0))
-        .with_partition(ms(300)..ms(800), random(1));
-    let plans = [listed, Plan::default().with_nemesis(Nemesis::new(ms(2000)))];
-    let with_clients = plans.clone().map(|plan| plan.with_clients(Clients::new(3, ms(2000))));
-    let one_failure = [
-        Plan::default().with_fault(ms(500), Fault::Crash { peers: random(0) }).with_fault(ms(5000), Fault::Wait),
-        Plan::default().with_nemesis(Nemesis {
-            kinds: vec![FaultKind::Kill],
-            down_max: Some(1),
-            settle: ms(3000),
-            ..Nemesis::new(ms(2000))
-        }),
-    ];
+    let all_faults = Plan::default().with_nemesis(Nemesis::new(ms(2000)));
+    let with_clients = all_faults.clone().with_clients(Clients::new(3, ms(2000)));
+    let one_failure = Plan::default().with_nemesis(Nemesis {
+        kinds: vec![FaultKind::Kill],
+        down_max: Some(1),
+        settle: ms(3000),
+        ..Nemesis::new(ms(2000))
+    });
     vec![
         system::<ReplicatedLog>(
             "raft",
@@ -93,15 +72,15 @@ pub fn systems() -> Vec<System> {
         system::<paxos::Paxos>(
             "paxos",
             paxos::BUGS.map(|(_, name)| name),
-            Source::Plans(&[5, 6], plans.clone().into()),
+            Source::Plan(&[5, 6], all_faults.clone().into()),
         ),
-        system::<abd::Abd>("abd", abd::BUGS.map(|(_, name)| name), Source::Plans(&[3, 5], with_clients.into())),
+        system::<abd::Abd>("abd", abd::BUGS.map(|(_, name)| name), Source::Plan(&[3, 5], with_clients.into())),
         system::<two_phase_commit::TwoPhaseCommit>(
             "2pc",
             two_phase_commit::BUGS.map(|(_, name)| name),
-            Source::Plans(&[3, 5], plans.into()),
+            Source::Plan(&[3, 5], all_faults.into()),
         ),
-        system::<chord::Chord>("chord", chord::BUGS.map(|(_, name)| name), Source::Plans(&[10], one_failure.into())),
+        system::<chord::Chord>("chord", chord::BUGS.map(|(_, name)| name), Source::Plan(&[10], one_failure.into())),
         system::<Store<KeyValue>>(
             "store",
             store::InjectedBug::ALL.map(|(_, name)| name),
@@ -120,12 +99,12 @@ pub fn systems() -> Vec<System> {
     ]
 }
 
-/// Returns the systems whose bugs need several faults in concert. They have no listed faults.
+/// Returns the systems whose bugs need several faults in concert.
 #[must_use]
 #[allow(dead_code, reason = "only the benchmark calls it")]
 pub fn deep_systems() -> Vec<System> {
     let convert = |deep: rumormill_deep_bugs::System| {
-        let source = Source::Plans(deep.peers, [deep.plan.clone(), deep.plan].into());
+        let source = Source::Plan(deep.peers, deep.plan.into());
         System { name: deep.name, bugs: deep.bugs, subject: deep.subject, source }
     };
     rumormill_deep_bugs::systems().into_iter().map(convert).collect()
@@ -138,34 +117,31 @@ pub fn counterexample_file(system: &str, bug: &str) -> PathBuf {
 }
 
 impl System {
-    /// Returns whether an explanation has at most 40 steps and includes the cause: the first activation that the
-    /// correct protocol would handle differently. The search and the explanation never run the correct protocol.
+    /// Configures the default search for this bug.
     #[must_use]
-    pub fn shows_cause(&self, settings: &Settings, story: &Explanation) -> bool {
-        let mut corrected = settings.parameters.clone();
-        corrected.0.insert("bug".into(), Value::Text("none".into()));
-        let cause = rumormill_explain::first_difference(&(self.subject)(), settings, corrected);
-        story.steps.len() <= 40 && story.steps.iter().any(|step| Some((step.peer, step.event)) == cause)
+    pub fn search(&self, bug: &str, seeds: RangeInclusive<u64>) -> Search<'static> {
+        Search::of((self.subject)(), seeds, self.settings(bug))
     }
 
-    /// Configures a search for this bug.
+    /// Returns the settings of each seed.
     ///
     /// # Panics
     /// When the system's experiment is invalid.
-    #[must_use]
-    pub fn search(&self, bug: &str, strategy: Strategy, seeds: std::ops::RangeInclusive<u64>) -> Search<'static> {
+    pub fn settings(&self, bug: &str) -> impl Fn(u64) -> Settings + Sync + use<> {
         let variants: Vec<Settings> = match &self.source {
-            Source::Plans(peers, plans) => {
+            Source::Plan(peers, plan) => {
                 let parameters = Parameters([("bug".into(), Value::Text(bug.into()))].into());
-                let plan = &plans[usize::from(strategy != Strategy::Listed)];
-                let settings =
-                    |&peers| Settings { plan: plan.clone(), parameters: parameters.clone(), ..Settings::new(0, peers) };
+                let settings = |&peers| Settings {
+                    plan: Plan::clone(plan),
+                    parameters: parameters.clone(),
+                    ..Settings::new(0, peers)
+                };
                 peers.iter().map(settings).map(|settings| Settings { topology: Topology::Full, ..settings }).collect()
             }
             Source::Experiment(source, is_valid) => {
                 let experiment = Experiment::read(self.name, *source, None).expect("the experiment is valid");
                 let chosen = Values::from([("bug".into(), bug.into())]);
-                let variants = if strategy == Strategy::Listed { vec![chosen] } else { experiment.variants(&chosen) };
+                let variants = experiment.variants(&chosen);
                 let setups = variants.iter().filter_map(|values| experiment.resolve(values).ok());
                 let settings = setups.filter(|setup| is_valid(&setup.parameters)).map(|setup| Settings {
                     topology: setup.topology,
@@ -177,14 +153,6 @@ impl System {
                 settings.collect()
             }
         };
-        let settings = move |seed: u64| {
-            let settings = variants[(seed % variants.len() as u64) as usize].clone();
-            if strategy == Strategy::Sessions {
-                Settings { plan: settings.plan.with_sessions(), ..settings }
-            } else {
-                settings
-            }
-        };
-        Search::of((self.subject)(), seeds, settings).guided(matches!(strategy, Strategy::Guided | Strategy::Sessions))
+        move |seed| variants[(seed % variants.len() as u64) as usize].clone()
     }
 }

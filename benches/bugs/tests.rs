@@ -6,17 +6,18 @@ mod catalogue;
 use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use rumormill_core::explanation::Explanation;
 use rumormill_core::plan::{Clients, Peers, Plan};
 use rumormill_core::{Duration, Parameters, Value};
 use rumormill_examples::two_phase_commit::TwoPhaseCommit;
 use rumormill_examples::{abd, paxos};
 use rumormill_raft_protocol::ReplicatedLog;
 use rumormill_search::testing::replay;
-use rumormill_search::{Case, Exhaustive, Finding, Gap, Progress, Subject};
+use rumormill_search::{Case, Exhaustive, Finding, Gap, Progress, Search, Subject};
 use rumormill_sim::{Settings, Simulate};
 use rumormill_test_kit::scaled;
 
-use catalogue::{Strategy, System, counterexample_file, systems};
+use catalogue::{System, counterexample_file, systems};
 
 /// As in the binary. A search allocates for every message.
 #[global_allocator]
@@ -28,7 +29,7 @@ fn assert_found(system: &System, bug: &str) {
         let is_found = matches!(progress, Progress::Shrinking { .. });
         cancel.fetch_or(is_found, Ordering::Relaxed);
     };
-    let finding = system.search(bug, Strategy::Guided, 1..=20_000).watch(skip_shrinking, cancel).run().finding;
+    let finding = system.search(bug, 1..=20_000).watch(skip_shrinking, cancel).run().finding;
     assert!(matches!(finding, Some(Finding::Counterexample(_))), "{}/{bug}: {finding:?}", system.name);
 }
 
@@ -42,7 +43,7 @@ fn assert_replays<P: Simulate>(system: &str, bug: &str) {
     assert!(
         result.as_ref().is_err_and(|failure| failure.to_string().contains(&violation)),
         "{result:?}\nIf the protocol's timing has changed, save a new counterexample:\n\
-         cargo xtask bench bugs {system}/{bug} --save --guided=600"
+         cargo xtask bench bugs {system}/{bug} --explain --save --seconds=600"
     );
     case["parameters"]["bug"]["text"] = "none".into();
     let corrected = tempfile::NamedTempFile::new().unwrap();
@@ -111,6 +112,15 @@ fn explanations_show_the_cause_in_two_phase_commit() {
     assert_eq!(assert_90_percent_are_explained([system_named("2pc")]), 3);
 }
 
+/// Returns whether an explanation has at most 40 steps and includes the cause: the first activation that the correct
+/// protocol would handle differently. The search and the explanation never run the correct protocol.
+fn shows_cause(system: &System, settings: &Settings, story: &Explanation) -> bool {
+    let mut corrected = settings.parameters.clone();
+    corrected.0.insert("bug".into(), Value::Text("none".into()));
+    let cause = rumormill_explain::first_difference(&(system.subject)(), settings, corrected);
+    story.steps.len() <= 40 && story.steps.iter().any(|step| Some((step.peer, step.event)) == cause)
+}
+
 /// Returns the number of these systems' bugs.
 fn assert_90_percent_are_explained(systems: impl IntoIterator<Item = System>) -> usize {
     let (mut bugs, mut missed) = (0, Vec::new());
@@ -122,13 +132,13 @@ fn assert_90_percent_are_explained(systems: impl IntoIterator<Item = System>) ->
                 let story = rumormill_explain::explain(&(system.subject)(), &settings, &|| false).unwrap().unwrap();
                 (settings, story)
             } else {
-                match system.search(bug, Strategy::Guided, 1..=20_000).run().finding {
+                match system.search(bug, 1..=20_000).run().finding {
                     Some(Finding::Counterexample(found)) => (found.settings, found.story),
                     other => panic!("{}/{bug}: {other:?}", system.name),
                 }
             };
             bugs += 1;
-            missed.extend((!system.shows_cause(&settings, &story)).then_some((system.name, bug)));
+            missed.extend((!shows_cause(&system, &settings, &story)).then_some((system.name, bug)));
         }
     }
     assert!(10 * missed.len() <= bugs, "{missed:?}");
@@ -138,7 +148,7 @@ fn assert_90_percent_are_explained(systems: impl IntoIterator<Item = System>) ->
 #[test]
 fn search_reports_no_violation_in_correct_protocols() {
     for system in systems() {
-        let summary = system.search("none", Strategy::Guided, 1..=scaled(4, 40)).check();
+        let summary = system.search("none", 1..=scaled(4, 40)).check();
         assert!(summary.is_ok(), "{}: {summary:?}", system.name);
     }
 }
@@ -146,14 +156,16 @@ fn search_reports_no_violation_in_correct_protocols() {
 #[test]
 fn search_reports_no_violation_in_correct_protocols_with_sessions() {
     for system in systems() {
-        let summary = system.search("none", Strategy::Sessions, 1..=scaled(2, 40)).check();
+        let settings = system.settings("none");
+        let with_sessions = |seed| Settings { plan: settings(seed).plan.with_sessions(), ..settings(seed) };
+        let summary = Search::of((system.subject)(), 1..=scaled(2, 40), with_sessions).check();
         assert!(summary.as_ref().is_ok_and(|it| it.activity.handlers.link > 0), "{}: {summary:?}", system.name);
     }
 }
 
 /// Checks a version of a system exhaustively, with its fewest peers.
 fn exhaustive(system: &str, bug: &str, budgets: &str) -> Exhaustive<'static> {
-    Exhaustive::of(system_named(system).search(bug, Strategy::Random, 0..=0)).budgets(budgets.parse().unwrap())
+    Exhaustive::of(system_named(system).search(bug, 0..=0)).budgets(budgets.parse().unwrap())
 }
 
 #[test]
@@ -201,7 +213,7 @@ fn exhaustive_checks_find_shortest_counterexamples() {
 /// With this seed, a front end crashes between persisting a call's completion and persisting its client's token.
 #[test]
 fn torn_client_state_write_causes_no_false_positive() {
-    system_named("store").search("none", Strategy::Random, 1200..=1200).check().unwrap();
+    system_named("store").search("none", 1200..=1200).guided(false).check().unwrap();
 }
 
 /// In release 0.1.3, a replica of this run installs the chunks of two snapshots, and loses an acknowledged write.

@@ -1,4 +1,4 @@
-//! The known bugs, each with the version and the configuration in which it is searched for. `docs/results/real-bugs.md`
+//! The known bugs, each with the version and the configuration in which it is searched for. README.md
 //! describes them under the same numbers.
 
 use rumormill_core::plan::{FaultKind, Nemesis, Plan};
@@ -14,16 +14,15 @@ use crate::versions::{
 
 pub struct Bug {
     pub number: u32,
-    pub effect: &'static str,
     /// A failure counts as this bug if its description contains one of these texts. They do not affect the search.
     pub symptoms: &'static [&'static str],
     pub settings: fn(u64) -> Settings,
-    pub buggy: Version,
-    pub fixed: Option<Version>,
+    pub buggy: Library,
+    pub fixed: Option<Library>,
 }
 
 /// The name of a library's version with its configuration, and a function that creates its wrapper.
-pub type Version = (&'static str, fn() -> Subject);
+pub type Library = (&'static str, fn() -> Subject);
 
 fn subject<P: Simulate>() -> Subject {
     Subject::new(P::properties())
@@ -49,7 +48,7 @@ fn for_foca(seed: u64) -> Settings {
 }
 
 /// The latest version of each library, in a configuration that avoids its known bugs.
-pub const LATEST: [(Version, fn(u64) -> Settings); 4] = [
+pub const LATEST: [(Library, fn(u64) -> Settings); 4] = [
     (("omnipaxos 0.2.4", subject::<omnipaxos_0_2_4::omnipaxos::Omnipaxos<false>>), with_sessions),
     (("noraft 0.7.1", with_snapshots::<noraft_0_7::noraft::Noraft>), usual),
     (("raft 0.7.0", subject::<Raft>), |seed| {
@@ -62,7 +61,6 @@ pub const LATEST: [(Version, fn(u64) -> Settings); 4] = [
 pub const BUGS: [Bug; 7] = [
     Bug {
         number: 1,
-        effect: "decided entries are lost",
         symptoms: &["replicas_agree", "linearizable"],
         settings: with_sessions,
         buggy: ("omnipaxos 0.2.4, snapshots", subject::<omnipaxos_0_2_4::omnipaxos::Omnipaxos<true>>),
@@ -70,7 +68,6 @@ pub const BUGS: [Bug; 7] = [
     },
     Bug {
         number: 2,
-        effect: "the decided index falls",
         symptoms: &["decided_index_falls"],
         settings: with_sessions,
         buggy: ("omnipaxos 0.2.3", subject::<omnipaxos_0_2_3::omnipaxos::Omnipaxos<false>>),
@@ -78,7 +75,6 @@ pub const BUGS: [Bug; 7] = [
     },
     Bug {
         number: 3,
-        effect: "a leader lacks a committed entry",
         symptoms: &["leader_completeness", "replicas_agree", "linearizable"],
         settings: usual,
         buggy: ("noraft 0.4.0", with_snapshots::<noraft_0_4::noraft::Noraft>),
@@ -86,7 +82,6 @@ pub const BUGS: [Bug; 7] = [
     },
     Bug {
         number: 4,
-        effect: "a read is stale",
         symptoms: &["linearizable"],
         settings: usual,
         buggy: ("raft 0.7.0", subject::<Raft>),
@@ -94,7 +89,6 @@ pub const BUGS: [Bug; 7] = [
     },
     Bug {
         number: 5,
-        effect: "a removed leader panics",
         symptoms: &["raft.rs:943"],
         settings: |seed| {
             replica::settings(
@@ -110,7 +104,6 @@ pub const BUGS: [Bug; 7] = [
     },
     Bug {
         number: 6,
-        effect: "a panic in the first election",
         symptoms: &["raft.rs:640"],
         settings: |seed| {
             let flags = ["pre_vote", "priorities"].map(|name| (name.into(), Value::Flag(true)));
@@ -121,7 +114,6 @@ pub const BUGS: [Bug; 7] = [
     },
     Bug {
         number: 7,
-        effect: "an endless exchange of messages",
         symptoms: &["message_flood"],
         settings: for_foca,
         buggy: ("foca 0.11.0", subject::<foca_0_11::foca::Member>),

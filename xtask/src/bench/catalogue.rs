@@ -30,7 +30,7 @@ const fn benchmark(name: &'static str, program: Program, about: &'static str) ->
 
 pub const BENCHMARKS: &[Benchmark] = &[
     benchmark("bugs", Search(&[]), "how long the default search takes to find each injected bug"),
-    benchmark("deep-bugs", Search(&["--deep", "--random=10"]), "bugs that need several faults in concert"),
+    benchmark("deep-bugs", Search(&["--deep", "--unguided=10"]), "bugs that need several faults in concert"),
     benchmark("search", Script("searches.py"), "the speed of a search: linked in, in a Rust child and in Python"),
     benchmark("exhaustive", Script("exhaustive.py"), "the exhaustive check, beside stateright"),
     benchmark("proofs", Search(&["--exhaustive=10"]), "what an exhaustive check finds or proves in ten seconds"),
