@@ -295,7 +295,13 @@ impl Machine {
         // Hosted code has had its jitter and its switch points from the start.
         if program.harness.is_none() {
             let passes_max = kernel.interleave(&mut rng);
-            program.locks = Some(LockChoice { seed: rng.next_u64(), count: (LOCK_PASSES / passes_max).into() });
+            let choice = LockChoice { seed: rng.next_u64(), count: (LOCK_PASSES / passes_max).into() };
+            // A program checks or copies its own code as it starts, so only hidden breakpoints may be in later ones.
+            if crate::has_protection_keys() {
+                program.locks = Some(choice);
+            } else {
+                self.processes.real().break_at_locks_of_all(choice);
+            }
         }
         Outcome::default()
     }

@@ -509,7 +509,7 @@ impl Tracer for Tracees {
 
     fn remove_switch_point(&mut self, id: Tid) {
         if let Err(errno) = self.clear_switch_point(id) {
-            self.shortage = Some(format!("code that could not be changed ({})", errno.desc()));
+            self.note_unchangeable_code(errno);
         }
     }
 

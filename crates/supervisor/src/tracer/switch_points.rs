@@ -178,6 +178,19 @@ impl Tracees {
         Ok(())
     }
 
+    /// Does that in each of the current processes.
+    pub fn break_at_locks_of_all(&mut self, choice: LockChoice) {
+        for id in Vec::from_iter(self.threads.keys().copied()) {
+            if let Err(errno) = self.break_at_locks(id, choice) {
+                self.note_unchangeable_code(errno);
+            }
+        }
+    }
+
+    pub(super) fn note_unchangeable_code(&mut self, errno: Errno) {
+        self.shortage = Some(format!("code that could not be changed ({})", errno.desc()));
+    }
+
     /// Returns an address of code with its function, or else its file.
     pub(super) fn describe_address(&self, thread: RealId, address: u64) -> String {
         let regions = regions::read(thread, "maps").unwrap_or_default();
