@@ -54,6 +54,7 @@ pub struct Scheduler {
     pub jitter: Option<Jitter>,
     /// See [`Kernel::keep_switch_points`].
     free_passes: u32,
+    call_counts: jitter::CallCounts,
     /// If set, they choose the next thread in place of the stickiness.
     pub priorities: Option<Priorities>,
     /// The thread that has just run, unless it has given up its turn.
@@ -89,6 +90,7 @@ impl Scheduler {
             stickiness,
             jitter: None,
             free_passes: 0,
+            call_counts: jitter::CallCounts::default(),
             priorities: None,
             last: None,
             busy_until: 0,

@@ -115,7 +115,7 @@ impl Context<'_> {
             let delay = self.kernel.scheduler.rng.below(delay_max + 1);
             self.stall_until(slow_until.min(self.kernel.clocks.monotonic + delay));
         }
-        if let Some(end) = self.kernel.draw_delay_after_call() {
+        if let Some(end) = self.kernel.draw_delay_after_call(call) {
             self.stall_until(end);
         }
     }

@@ -2,25 +2,32 @@
 //!
 //! Without this a host would finish with each input before the next arrives, so two requests would never meet in a handler.
 
+use std::collections::BTreeMap;
+
 use rumormill_core::Rng;
 
 use super::Priorities;
-use crate::linux::Completion;
 use crate::linux::prelude::*;
 use crate::linux::wait::{State, Then, Wait};
+use crate::linux::{Call, Completion};
 
 /// The probabilities that a thread is late. As in swarm testing (Groce et al., ISSTA 2012), each start draws one.
 const LATENESS: [f64; 3] = [0.01, 0.1, 0.4];
 
-/// The same for a server, whose threads can be late after any call.
-const LATENESS_OF_SERVERS: [f64; 3] = [0.01, 0.05, 0.3];
+/// The same for a server, as a mean over all its calls, each with the longest delay. A race may need whole requests
+/// within one delay. But frequent delays are short, or no request would end before its timeout.
+const LATENESS_OF_SERVERS: [(f64, u64); 3] = [(0.01, 4 * DELAY_MAX), (0.05, 4 * DELAY_MAX), (0.3, DELAY_MAX)];
 
 /// A delay is up to this long, halved between none and `HALVINGS_MAX` times. Linux's time slices are as long.
 const DELAY_MAX: u64 = 16 * MILLISECOND;
 const HALVINGS_MAX: u64 = 6;
 
-/// How often a server's start can halve that longest delay.
-const HALVINGS_OF_SERVERS_MAX: u64 = 4;
+/// How often a server halves its longest delay for one thread, and how often a start does so for all.
+const HALVINGS_OF_SERVERS_MAX: u64 = 3;
+const HALVINGS_OF_STARTS_MAX: u64 = 4;
+
+/// The greatest probability that a server's thread is late at one place. If all were late there, none would overtake.
+const LATENESS_MAX: f64 = 0.5;
 
 /// The probability that a server's threads run by [`Priorities`], and not by the scheduler's stickiness.
 const PRIORITIES_CHANCE: f64 = 0.5;
@@ -39,6 +46,24 @@ pub struct Jitter {
     passes_max: u32,
     /// Whether the host is a server in a stress run, and not a test's own code.
     is_of_server: bool,
+}
+
+/// How often a server has made each system call, by its number. Each number gets the same share of the delays, or else
+/// reads and futexes would get nearly all.
+#[derive(Clone, Default)]
+pub(super) struct CallCounts {
+    counts: BTreeMap<i64, u32>,
+    total: u64,
+}
+
+impl CallCounts {
+    /// Counts a call, and returns how many times rarer than the mean its number is.
+    fn add(&mut self, call: Call) -> f64 {
+        let count = self.counts.entry(call.0).or_default();
+        *count = count.saturating_add(1);
+        self.total += 1;
+        self.total as f64 / f64::from(*count) / self.counts.len() as f64
+    }
 }
 
 pub(super) fn one_of<T: Copy>(items: &[T], rng: &mut Rng) -> T {
@@ -60,8 +85,8 @@ impl Kernel {
 
     /// Lets the threads of a server interleave from now on. Returns how often a process stops at one switch point.
     pub fn interleave(&mut self, rng: &mut Rng) -> u32 {
-        let lateness = one_of(&LATENESS_OF_SERVERS, rng);
-        let delay_max = DELAY_MAX >> rng.below(HALVINGS_OF_SERVERS_MAX + 1);
+        let (lateness, longest) = one_of(&LATENESS_OF_SERVERS, rng);
+        let delay_max = longest >> rng.below(HALVINGS_OF_STARTS_MAX + 1);
         let passes_max = one_of(&PASSES_MAX, rng);
         self.scheduler.jitter = Some(Jitter { lateness, delay_max, passes_max, is_of_server: true });
         if rng.chance(PRIORITIES_CHANCE) {
@@ -70,11 +95,12 @@ impl Kernel {
         passes_max
     }
 
-    /// Returns until when a thread waits for a processor, if it does. Its chance of that is at least `least_chance`.
-    fn draw_end_of_delay(&mut self, least_chance: f64) -> Option<u64> {
-        let (jitter, rng) = (self.scheduler.jitter?, &mut self.scheduler.rng);
-        rng.chance(jitter.lateness.max(least_chance)).then_some(())?;
-        let longest = jitter.delay_max >> rng.below(HALVINGS_MAX + 1);
+    /// Returns until when a thread waits for a processor, if it does, which has this chance.
+    fn draw_end_of_delay(&mut self, jitter: Jitter, chance: f64) -> Option<u64> {
+        let rng = &mut self.scheduler.rng;
+        rng.chance(chance).then_some(())?;
+        let halvings_max = if jitter.is_of_server { HALVINGS_OF_SERVERS_MAX } else { HALVINGS_MAX };
+        let longest = jitter.delay_max >> rng.below(halvings_max + 1);
         Some(self.clocks.monotonic + 1 + rng.below(longest))
     }
 
@@ -83,13 +109,16 @@ impl Kernel {
     }
 
     /// Returns until when a server's thread is late after a call. Most servers block in other calls than polls.
-    pub(in crate::linux) fn draw_delay_after_call(&mut self) -> Option<u64> {
-        if self.has_jitter_of_server() { self.draw_end_of_delay(0.0) } else { None }
+    pub(in crate::linux) fn draw_delay_after_call(&mut self, call: Call) -> Option<u64> {
+        let jitter = self.scheduler.jitter.filter(|jitter| jitter.is_of_server)?;
+        let rarity = self.scheduler.call_counts.add(call);
+        self.draw_end_of_delay(jitter, LATENESS_MAX.min(jitter.lateness * rarity))
     }
 
-    /// Returns the state of a thread that waits for a processor, if this one does.
+    /// Returns the state of a thread that waits for a processor, which this one does with at least `least_chance`.
     pub(super) fn draw_delay(&mut self, then: Then, least_chance: f64) -> Option<State> {
-        let deadline = self.draw_end_of_delay(least_chance)?;
+        let jitter = self.scheduler.jitter?;
+        let deadline = self.draw_end_of_delay(jitter, jitter.lateness.max(least_chance))?;
         self.scheduler.review_at(deadline);
         Some(State::Waiting(Wait { channels: Vec::new(), deadline: Some(deadline), then }))
     }
@@ -131,9 +160,20 @@ impl Context<'_> {
         }
         self.kernel.scheduler.work += 1;
         // A server comes to some of its points only once, and that is its only chance of a race there.
-        let least_chance = if self.kernel.has_jitter_of_server() { 0.5 / f64::from(passes) } else { 0.0 };
+        let least_chance = if self.kernel.has_jitter_of_server() { LATENESS_MAX / f64::from(passes) } else { 0.0 };
         if let Some(late) = self.kernel.draw_delay(Then::Complete(Completion::Unchanged), least_chance) {
             self.set_state(late);
         }
     }
+}
+
+#[test]
+fn each_system_call_gets_the_same_share_of_the_delays() {
+    let mut counts = CallCounts::default();
+    let mut shares = BTreeMap::<i64, f64>::new();
+    for index in 0..10_000 {
+        let number = if index % 100 == 0 { libc::SYS_rename } else { libc::SYS_read };
+        *shares.entry(number).or_default() += counts.add(Call(number, [0; 6]));
+    }
+    assert!(shares.values().all(|share| (4_500.0..5_500.0).contains(share)), "{shares:?}");
 }
