@@ -21,33 +21,6 @@ const STRESS_CALLS: RangeInclusive<u64> = 20..=100;
 /// The bounds of its longest think time, in nanoseconds.
 const STRESS_THINK_TIME: [u64; 2] = [10_000, 2_000_000];
 
-/// The further calls that a refusal earns. Most refusals under load are conflicts, and races show where calls conflict.
-const CALLS_PER_CONFLICT: u64 = 3;
-
-/// How many times its own calls a stress run can earn.
-const EARNINGS_MAX: u64 = 2;
-
-/// The calls that a stress run may still make. Without pauses, its time would allow far too many.
-#[derive(Clone, Copy)]
-struct Allowance {
-    calls: u64,
-    /// Those that it can still earn.
-    earnable: u64,
-    /// Whether the latest reply was a success. A service that refuses every call has no conflicts.
-    has_just_succeeded: bool,
-}
-
-impl Allowance {
-    fn on_reply(&mut self, is_success: Option<bool>) {
-        if is_success == Some(false) && self.has_just_succeeded {
-            let earned = self.earnable.min(CALLS_PER_CONFLICT);
-            self.earnable -= earned;
-            self.calls += earned;
-        }
-        self.has_just_succeeded = is_success == Some(true);
-    }
-}
-
 /// Calls without pauses between them, which a choice asks for.
 #[derive(Clone, Copy)]
 pub(super) struct Burst {
@@ -91,8 +64,8 @@ pub(super) struct ActiveClients {
     are_programs: bool,
     /// Whether they belong to a [stress run](rumormill_core::plan::Stress).
     pub(super) is_stress: bool,
-    /// Set from the first call of such a run.
-    allowance: Option<Allowance>,
+    /// The calls that such a run may still make, from its first on. Without pauses, its time would allow far too many.
+    allowance: Option<u64>,
     /// The longest pause between two calls of a client, drawn once per seed.
     think_time_max: u64,
     clients: Vec<Client>,
@@ -194,11 +167,11 @@ impl ActiveClients {
                 continue;
             }
             if let Some(allowance) = &mut self.allowance {
-                let Some(calls) = allowance.calls.checked_sub(1) else {
+                let Some(calls) = allowance.checked_sub(1) else {
                     self.until = time;
                     break;
                 };
-                allowance.calls = calls;
+                *allowance = calls;
             }
             match self.draw_callee(index) {
                 Some(peer) if run_view.is_up(peer) => {
@@ -218,7 +191,7 @@ impl ActiveClients {
     fn begin_stress(&mut self) {
         let planned = 2 * self.duration / self.think_time_max.max(1);
         let calls = planned.clamp(*STRESS_CALLS.start(), *STRESS_CALLS.end()) * self.clients.len() as u64;
-        self.allowance = Some(Allowance { calls, earnable: EARNINGS_MAX * calls, has_just_succeeded: false });
+        self.allowance = Some(calls);
         let [shortest, longest] = STRESS_THINK_TIME;
         self.think_time_max = log_uniform(&mut self.rng, shortest, longest).min(self.think_time_max);
     }
@@ -244,11 +217,8 @@ impl ActiveClients {
     }
 
     /// Schedules the next call of the client whose call `id` has ended.
-    pub(super) fn completed(&mut self, time: u64, id: u64, is_success: Option<bool>) {
+    pub(super) fn completed(&mut self, time: u64, id: u64) {
         if let Some(client) = self.clients.iter_mut().find(|client| client.pending == Some(id)) {
-            if let Some(allowance) = &mut self.allowance {
-                allowance.on_reply(is_success);
-            }
             let pause = if self.burst.is_some() { 0 } else { self.rng.below(self.think_time_max) };
             *client = Client::idle_until(time + 1 + pause);
         }
@@ -266,19 +236,4 @@ fn calls_outlast_faults_that_end_early_by_as_much_as_planned() {
     };
     // The faults were planned for four seconds.
     assert_eq!([until(7, 1), until(4, 1), until(3, 2), until(1, 2)], [4, 1, 2, 1]);
-}
-
-#[test]
-fn only_refusals_among_successes_earn_calls_and_only_up_to_a_limit() {
-    let calls_after = |replies: &[Option<bool>]| {
-        let mut allowance = Allowance { calls: 0, earnable: 7, has_just_succeeded: false };
-        for reply in replies {
-            allowance.on_reply(*reply);
-        }
-        allowance.calls
-    };
-    let (success, refusal) = (Some(true), Some(false));
-    assert_eq!(calls_after(&[refusal, refusal, success, None, refusal]), 0);
-    assert_eq!(calls_after(&[success, refusal, refusal]), CALLS_PER_CONFLICT);
-    assert_eq!(calls_after(&[success, refusal].repeat(5)), 7);
 }

@@ -115,7 +115,7 @@ impl Steering for Director {
                 self.on_cue(time, Cue::Replied { id: note.value, is_success: is_success == Some(true) });
             }
             for clients in &mut self.clients {
-                clients.completed(time, note.value, is_success);
+                clients.completed(time, note.value);
             }
             self.on_reply(time, peer, is_success);
         } else if note.name == STOP_FAULTS && self.servers.is_some() {

@@ -1,6 +1,7 @@
 //! What a nemesis may do, and to whom.
 
 use rumormill_core::Rng;
+use rumormill_core::coverage::hash;
 use rumormill_core::facts::Site;
 use rumormill_core::facts::SiteKind::{self, AfterSync, BeforeSend, BeforeSync, Call, Function, Metadata, Send, Write};
 use rumormill_core::plan::{FaultKind, Hazards, Nemesis, SiteSet, Tactic};
@@ -22,8 +23,11 @@ pub(in crate::director) struct Load {
 const LONG: Load = Load { sequences: &[(3, 2), (5, 5), (8, 1)], horizon: [2, 1] };
 const SHORT: Load = Load { sequences: &[(1, 3), (2, 3), (3, 2), (5, 2)], horizon: [64, 1] };
 
-/// The load of all runs of servers. A server takes long to restart, and one that is always down tests little.
+/// The usual load of servers. A server takes long to restart, and one that is always down tests little.
 const SERVERS: Load = Load { sequences: &[(1, 1), (2, 2), (3, 2), (5, 4)], horizon: [12, 1] };
+
+/// That of a run with [outages](Scope::has_outages).
+const OUTAGES: Load = Load { sequences: &[(1, 1), (2, 8)], ..SERVERS };
 
 /// The sets of sites at which a host may go down or freeze. Only its files and its packets outlive a host, so these
 /// are the sites at which it changes a file or sends.
@@ -59,6 +63,9 @@ pub(in crate::director) struct Scope {
     /// The minority of the victims whose files may be damaged.
     fragile: Vec<u32>,
     peers: u32,
+    /// Whether the faults are few, long and mostly crashes, as in every other seed of a cluster of servers. A failover
+    /// or a transfer of state needs one server to stay away while the others work.
+    pub(in crate::director) has_outages: bool,
     /// The weight of each of [`MOVES`], or zero for a move that is not allowed.
     weights: [u32; MOVES.len()],
     /// The planned duration and end of the nemesis.
@@ -83,6 +90,7 @@ impl Scope {
             kinds: nemesis.kinds.clone(),
             requests: nemesis.requests.len(),
             hazards,
+            has_outages: hazards.is_some() && victims.len() > 1 && hash(&("outages", seed)).is_multiple_of(2),
             victims,
             fragile,
             peers,
@@ -115,6 +123,7 @@ impl Scope {
         let factor = match fault {
             _ if self.hazards.is_none() => 1,
             // The other servers fail over, and the crashed server has to catch up.
+            Move::Inject(Action::Crash) if self.has_outages => 100,
             Move::Inject(Action::Crash) if self.victims.len() > 1 => 24,
             Move::Strike(_) | Move::Inject(Action::Reboot | Action::Crash) => 8,
             Move::Inject(Action::Isolate | Action::Split | Action::Cut | Action::Pause) if self.victims.len() > 1 => 4,
@@ -139,6 +148,7 @@ impl Scope {
     /// Returns how many faults a run has after a turn of this style.
     pub(in crate::director) const fn load(&self, style: Style) -> &'static Load {
         match style {
+            _ if self.has_outages => &OUTAGES,
             _ if self.has_sites() => &SERVERS,
             Style::Short => &SHORT,
             Style::Seed | Style::Long => &LONG,
@@ -147,7 +157,13 @@ impl Scope {
 
     /// Returns how many choices a sequence makes at the full [price](Move::price), with the weight of each number.
     pub(super) const fn sequence_lengths(&self) -> &'static [(u32, u32)] {
-        if self.has_sites() { &[(1, 2), (2, 2), (4, 2), (8, 1)] } else { &[(1, 1), (3, 2), (8, 4), (100, 2)] }
+        if self.has_outages {
+            &[(1, 2), (2, 2), (4, 3)]
+        } else if self.has_sites() {
+            &[(1, 2), (2, 2), (4, 2), (8, 1)]
+        } else {
+            &[(1, 1), (3, 2), (8, 4), (100, 2)]
+        }
     }
 
     pub(in crate::director) fn has_peer(&self, peer: u32) -> bool {

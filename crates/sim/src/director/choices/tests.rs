@@ -73,6 +73,21 @@ fn durations_lie_just_below_and_just_above_a_timeout() {
 }
 
 #[test]
+fn half_the_seeds_of_a_cluster_of_servers_have_only_long_faults() {
+    let has_short_fault = |hazards, seed| {
+        let faults = injections(sequence(&[FaultKind::Partition], hazards, seed, None));
+        faults.iter().any(|fault| fault.length < SECOND)
+    };
+    let has_outages = |hazards, seed: u64| sequence(&[], hazards, seed, None).scope.has_outages;
+    let servers = Some(Hazards::default());
+    let (long, others): (Vec<u64>, Vec<u64>) = (0..200).partition(|seed| has_outages(servers, *seed));
+    assert!((80..120).contains(&long.len()), "{}", long.len());
+    assert!(!long.iter().any(|seed| has_short_fault(servers, *seed)));
+    assert!(others.iter().any(|seed| has_short_fault(servers, *seed)));
+    assert!(!long.iter().any(|seed| has_outages(None, *seed)));
+}
+
+#[test]
 fn a_rare_site_gets_far_more_than_its_share_of_strikes_and_a_client_none() {
     let of_seed = |seed| strikes(sequence(&[FaultKind::Crash], Some(Hazards::default()), seed, None));
     let all = Vec::from_iter((0..200).flat_map(of_seed));

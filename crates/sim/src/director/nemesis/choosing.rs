@@ -92,7 +92,7 @@ impl ActiveNemesis {
         self.next_random = u64::MAX;
         self.swarm.preferred_way = draw(&mut self.rng, &WAYS_DOWN);
         if self.scope.has_sites() && self.scope.may_crash() {
-            let is_certain = draw(&mut self.rng, &HAS_BLACKOUT);
+            let is_certain = !self.scope.has_outages && draw(&mut self.rng, &HAS_BLACKOUT);
             self.blackout = if is_certain { Blackout::Always } else { Blackout::IfUntouched };
         }
     }
