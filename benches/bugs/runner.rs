@@ -47,7 +47,7 @@ pub fn has_flag(flag: &str) -> bool {
 }
 
 /// Whether the filters select this name.
-pub fn is_wanted(name: &str) -> bool {
+fn is_wanted(name: &str) -> bool {
     let filters = Vec::from_iter(std::env::args().skip(1).filter(|word| !word.starts_with("--")));
     filters.is_empty() || filters.iter().any(|filter| name.contains(filter))
 }
@@ -94,6 +94,11 @@ fn search(version: &Version<'_>, trial: Trial) -> Outcome {
                 seed = failure.settings.seed + 1;
             }
             Some(other) => panic!("{}: {other:?}", version.name),
+            None if version.is_correct
+                && let Some(why) = findings.inconclusive =>
+            {
+                panic!("{}: inconclusive: {why}", version.name)
+            }
             None => break,
         }
     }
@@ -123,7 +128,7 @@ fn measure(version: &Version<'_>) -> Option<Box<Counterexample>> {
     };
     let [unguided, ..] = option("unguided").map(|it| summarize(&mut outcomes_of(false, it))).unwrap_or_default();
     let mut guided = outcomes_of(true, option("seconds").unwrap_or(60.0));
-    let explained = guided[0].failure.clone().filter(|_| explains);
+    let explained = if explains { guided[0].failure.clone() } else { None };
     println!("| {} | {unguided} | {} |", version.name, summarize(&mut guided).join(" | "));
     explained
 }
@@ -138,14 +143,22 @@ fn passes(version: &Version<'_>, seconds: f64) -> bool {
     failure.is_none()
 }
 
+/// Removes the versions that the filters do not select.
+///
+/// # Panics
+/// If none is left.
+pub fn select(versions: &mut Vec<Version<'_>>) {
+    let names = Vec::from_iter(versions.iter().map(|version| version.name.clone()));
+    versions.retain(|version| is_wanted(&version.name));
+    assert!(!versions.is_empty(), "no version matches; they are {}", names.join(", "));
+}
+
 /// Measures the versions that the filters select. Returns each explained counterexample with its version's name.
 ///
 /// # Panics
 /// If no version is selected, or a correct one fails.
 pub fn run(mut versions: Vec<Version<'_>>) -> Vec<(String, Box<Counterexample>)> {
-    let names = Vec::from_iter(versions.iter().map(|version| version.name.clone()));
-    versions.retain(|version| is_wanted(&version.name));
-    assert!(!versions.is_empty(), "no version matches; they are {}", names.join(", "));
+    select(&mut versions);
     let (correct, buggy): (Vec<_>, Vec<_>) = versions.into_iter().partition(|version| version.is_correct);
 
     println!("| Bug | Without guidance | Found after: time, events | Finds | Slowest find |\n|-|-|-|-|-|");
