@@ -207,9 +207,14 @@ impl Explainer<'_> {
         if self.is_same_failure(&replay) { Some(replay) } else { None }
     }
 
-    /// Returns the indices of the steps to describe in a run that is not reduced.
+    /// Returns the number of steps to describe in a run that is not reduced.
+    pub(super) fn described_max(&self) -> usize {
+        if self.has_machines() { MACHINE_STEPS_MAX } else { DESCRIBED_MAX }
+    }
+
+    /// Returns the indices of those steps.
     fn described_window(&self) -> Range<usize> {
-        let length = if self.has_machines() { MACHINE_STEPS_MAX } else { DESCRIBED_MAX };
+        let length = self.described_max();
         // A run that fails an end-of-run check usually went wrong early, and then idled until its time limit.
         if self.is_at_end() || self.stays_unhealthy() {
             return 0..length;

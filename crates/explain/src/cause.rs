@@ -288,7 +288,8 @@ impl<'a> Curve<'a> {
             }
         }
         if let Some(settings) = &low.passing {
-            let window = 0..whole.journal.window.len();
+            // The passing run can be far longer than the failing one, and every described step costs a view of a state.
+            let window = 0..whole.journal.steps.len().max(self.explainer.described_max());
             cause.passing = self.explainer.record(settings, window, u64::MAX, Depth::Details).ok();
         }
         cause

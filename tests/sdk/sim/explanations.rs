@@ -1,5 +1,6 @@
 //! Tests the explanations of safety violations, liveness failures and panics, on a primary with one backup.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -13,6 +14,11 @@ use rumormill_search::{Counterexample, Finding, Search, Subject};
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Settings, StopRule};
 use serde::{Deserialize, Serialize};
+
+thread_local! {
+    /// How often this test has viewed the state of a [`Backup`].
+    static VIEWS: Cell<usize> = const { Cell::new(0) };
+}
 
 /// Peer 1 forwards each request to peer 2, which stores whichever value arrives last. All peers send heartbeats.
 #[derive(Debug, Default)]
@@ -98,6 +104,7 @@ impl Launch for Backup {
     }
 
     fn debug_view(&self) -> Option<String> {
+        VIEWS.set(VIEWS.get() + 1);
         Some(format!("{self:?}"))
     }
 
@@ -160,6 +167,15 @@ fn safety_violation_is_reduced_to_necessary_steps() {
     ] {
         assert!(text.contains(part), "{part:?} is not in\n{text}");
     }
+}
+
+#[test]
+fn a_short_failure_is_compared_with_only_the_start_of_a_long_passing_run() {
+    let short = settings(third_store(Intercept::DelayNext(ms(150))), &[11, 12, 13, 14]);
+    // A passing run has 9 steps in each 50 ms, and so 9,000 in all.
+    let settings = Settings { time_limit: ms(50_000), ..short };
+    explain(&subject("monotonic"), &settings, &|| false).unwrap().unwrap();
+    assert!((4_000..6_000).contains(&VIEWS.get()), "{} views", VIEWS.get());
 }
 
 /// A peer holds a lease for 50 ms after each request.
