@@ -33,7 +33,7 @@ impl Oracle {
     }
 
     /// Returns how long a difference may last.
-    pub fn patience(&self) -> Duration {
+    pub fn time_to_settle(&self) -> Duration {
         self.settings.parameters.span("within").unwrap_or_default()
     }
 

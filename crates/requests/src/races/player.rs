@@ -134,7 +134,7 @@ impl Player {
                     self.send_reads().await;
                 }
                 Action::Read(round) => {
-                    let rest = self.oracle.patience().saturating_sub(PAUSES.iter().sum());
+                    let rest = self.oracle.time_to_settle().saturating_sub(PAUSES.iter().sum());
                     self.world.sleep(PAUSES.get(round).copied().unwrap_or(rest)).await;
                     self.send_reads().await;
                 }

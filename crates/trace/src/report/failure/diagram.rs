@@ -253,7 +253,7 @@ fn fit(text: &str, width: f64) -> String {
 
 /// Returns the name of a message, or for data of TCP its words, such as a statement. `text` has escapes such as `\x00`.
 fn label_of(name: &str, text: &str) -> String {
-    let data = text.rsplit_once(" (TCP ").filter(|_| name == "TCP data").map_or("", |(data, _)| data);
+    let ("TCP data", Some((data, _))) = (name, text.rsplit_once(" (TCP ")) else { return name.into() };
     let data = data.rsplit_once("\"… (").map_or(data, |(beginning, _)| beginning);
     let mut words = Vec::new();
     for (index, piece) in data.trim_start_matches("b\"").split('\\').enumerate() {
