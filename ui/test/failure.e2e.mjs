@@ -351,7 +351,7 @@ async function main() {
       for (const part of [truncation, election, traceback]) await part(lab);
       await lab.load("#/");
       await timeLimit(lab);
-      const run = await simulate(lab, "flood-faults", { anti_entropy: false }, 2);
+      const run = await simulate(lab, "flood-faults", { anti_entropy: false, peers: 6 }, 2);
       const file = JSON.parse(readFileSync(join(runs, run.name, "run.json"), "utf8"));
       const events = run.trace.filter((e) => e.kind === "violated");
       await holds("run.json and the trace report the same violations", async () => {
