@@ -101,7 +101,22 @@ fn find_handles_accents_and_control_characters() {
         assert!(find(title).out.contains(found), "{title}");
     }
     let evil = find("evil");
-    assert!(evil.out.starts_with("Evil \\u001b[2J") && evil.err.contains("warning: 1 rating of movies"), "{evil:#?}");
+    assert!(evil.out.starts_with("Evil \\u001b[2J"), "{evil:#?}");
+}
+
+#[test]
+fn an_action_reads_only_the_ratings_that_it_needs() {
+    let folder = data("1,Emma (1996)\n2,Emma (2020)\n3,Alien\n", "1,1,4\n2,1,3\n1,3,many\n1,99,4\n");
+    let movies = |arguments: &[&str]| run(folder.path(), [&["movies", "--data", "."], arguments].concat());
+    let average = movies(&["average", "emma 1996"]).expect(0).expect_stderr(&["warning: 1 rating of movies"]);
+    assert_eq!(average.out, "Emma (1996): 3.50 from 2 ratings\n");
+    movies(&["average", "Emma"]).expect(2).expect_stderr(&["#1  Emma (1996), 2 ratings\n"]);
+    movies(&["average", "#3"]).expect(2).expect_stderr(&["ratings.csv, line 4", "a rating from 0 to 5"]);
+
+    fs::remove_file(folder.path().join("ratings.csv")).unwrap();
+    movies(&["find", "Alien"]).expect(0).expect_stdout(&["(movie 3)"]);
+    movies(&["find", "Emma"]).expect(2).expect_stderr(&["#1  Emma (1996)\n"]);
+    movies(&["average", "Alien"]).expect(2).expect_stderr(&["ratings.csv", "name a folder"]);
 }
 
 #[test]

@@ -16,6 +16,7 @@ mod tests;
 mod text;
 
 use std::io::{self, Cursor, Read};
+use std::ops::Range;
 
 use lines::Lines;
 pub use notation::{Notation, NumberError};
@@ -54,25 +55,25 @@ pub struct Row {
     /// Whether the line starts with `#`, excluding spreadsheet errors like `#N/A`. Callers may still treat it as data.
     pub is_comment: bool,
     text: String,
-    ends: Vec<usize>,
+    /// Where each cell is in `text`.
+    ranges: Vec<Range<usize>>,
 }
 
 impl Row {
     /// Returns the cell in a column, or an empty string beyond the last one.
     #[must_use]
     pub fn cell(&self, column: usize) -> &str {
-        let start = column.checked_sub(1).and_then(|previous| self.ends.get(previous)).map_or(0, |end| *end);
-        self.ends.get(column).map_or("", |&end| self.text[start..end].trim())
+        self.ranges.get(column).map_or("", |range| self.text[range.clone()].trim())
     }
 
     /// Iterates over all cells.
     pub fn cells(&self) -> impl DoubleEndedIterator<Item = &str> + ExactSizeIterator {
-        (0..self.ends.len()).map(|column| self.cell(column))
+        (0..self.ranges.len()).map(|column| self.cell(column))
     }
 
     fn push(&mut self, cell: &str) {
+        self.ranges.push(self.text.len()..self.text.len() + cell.len());
         self.text.push_str(cell);
-        self.ends.push(self.text.len());
     }
 }
 
@@ -132,7 +133,7 @@ impl<'a> Table<'a> {
             if self.splitter.split(&self.text, &mut self.row) == Split::OpenQuote && !self.row.is_comment {
                 self.finish_quoted_row()?;
             }
-            if !self.row.text.trim().is_empty() {
+            if self.row.cells().any(|cell| !cell.is_empty()) {
                 return Ok(Some(&self.row));
             }
         }

@@ -50,7 +50,7 @@ impl<'a> Lines<'a> {
             if buffer.is_empty() && self.bytes.is_empty() {
                 return Ok(None);
             }
-            let end = buffer.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
+            let end = memchr::memchr2(b'\n', b'\r', buffer);
             let length = end.unwrap_or(buffer.len());
             self.bytes.extend(&buffer[..length]);
             self.is_after_cr = buffer.get(length) == Some(&b'\r');

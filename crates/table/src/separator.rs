@@ -12,6 +12,9 @@ const CANDIDATES: [&str; 5] = ["::", "\t", ";", "|", ","];
 /// The separator that stands for any run of white space.
 const SPACES: &str = " ";
 
+/// It begins a line where files were concatenated. The parser of CSV skips it.
+const BYTE_ORDER_MARK: char = '\u{feff}';
+
 /// Maximum number of lines from which the separator is chosen.
 const SAMPLE_LINES: usize = 30;
 
@@ -24,8 +27,8 @@ pub(crate) fn is_comment(line: &str) -> bool {
 
 /// Whether a line has no cells: it is blank, declares the separator, or is a rule or a fence of Markdown.
 pub(crate) fn is_decoration(line: &str) -> bool {
-    line.trim().is_empty()
-        || line.chars().all(|next| "-=+|: \n".contains(next))
+    line.trim_start().is_empty()
+        || line.bytes().all(|byte| matches!(byte, b'-' | b'=' | b'+' | b'|' | b':' | b' ' | b'\n'))
         || line.starts_with("```")
         || declared_in(line).is_some()
 }
@@ -115,7 +118,7 @@ impl Splitter {
     /// Replaces the cells of `row` with those of `text`, which ends with LF.
     pub(crate) fn split(&mut self, text: &str, row: &mut Row) -> Split {
         row.text.clear();
-        row.ends.clear();
+        row.ranges.clear();
         match self.separator {
             // MovieLens files do not use quoting.
             "::" => {
@@ -125,7 +128,11 @@ impl Splitter {
                 Split::Whole
             }
             SPACES => self.split_csv(&(text.trim().replace(char::is_whitespace, SPACES) + "\n"), row),
-            _ => self.split_csv(text, row),
+            _ if text.contains('"') || text.starts_with(BYTE_ORDER_MARK) => self.split_csv(text, row),
+            _ => {
+                split_unquoted(text, self.separator.as_bytes()[0], row);
+                Split::Whole
+            }
         }
     }
 
@@ -149,6 +156,19 @@ impl Splitter {
             text = &text[read..];
         }
     }
+}
+
+/// Splits a line that has no quotes. Most lines of large tables are such, and need no parser.
+fn split_unquoted(line: &str, separator: u8, row: &mut Row) {
+    row.text.push_str(line);
+    let mut start = 0;
+    for (end, byte) in line.bytes().enumerate() {
+        if byte == separator {
+            row.ranges.push(start..end);
+            start = end + 1;
+        }
+    }
+    row.ranges.push(start..line.len());
 }
 
 /// Whether text follows a cell's closing quote, as in `"Weird Al" Yankovic`. Such quotes are part of the text.

@@ -108,6 +108,14 @@ fn quoted_cells_may_contain_separators_quotes_and_line_breaks() {
 }
 
 #[test]
+fn a_row_has_the_same_cells_with_and_without_quotes() {
+    for line in ["1,x,", " 1 , x\u{a0},\t", "\u{feff}1,x,"] {
+        let text = format!("a,b,c\n{line}\n{}\n", line.replace("1", "\"1\""));
+        assert_eq!(rows(text.as_bytes()).unwrap()[1..], [["1", "x", ""], ["1", "x", ""]], "{line:?}");
+    }
+}
+
+#[test]
 fn malformed_input_is_rejected_with_its_line_number() {
     for text in ["a,b\n1,\"x\n2,y\n", "a,b\r\n1,\"x\r\n2,\"y, The\"\r\n"] {
         assert_eq!(rows(text.as_bytes()).unwrap_err(), "line 2: expected a closing quote, found none");

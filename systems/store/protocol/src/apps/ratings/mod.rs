@@ -31,6 +31,7 @@ use self::titles::Titles;
 use crate::{Application, Changed, HlcTimestamp, PartError};
 
 pub use operation::{Answer, Average, Counts, Movie, MovieId, Query, Row, Score, ScoreError, Update, UserId};
+pub use titles::matching;
 
 /// Maximum number of movies that one [`Query::Find`] returns.
 pub const MAX_FOUND: usize = 50;

@@ -299,6 +299,23 @@ fn title_search_falls_back_from_exact_to_looser_matches() {
 }
 
 #[test]
+fn a_search_among_the_matching_movies_has_the_same_answer_as_among_all() {
+    let titles = ["Emma", "EMMA", "Emma Mae", "Gemma", "Misérables, Les", "?!", "Straße 5"];
+    let movies = Vec::from_iter((1..).zip(titles).map(|(id, title)| movie(id, title, 1990 + id as u16)));
+    let find = |movies: Vec<Movie>, text: &str| {
+        let mut state = Ratings::default();
+        at(&mut state, 1, &import(movies));
+        state.query(&Query::Find(text.into()))
+    };
+    let counts =
+        [("Emma", 3), (" emma 1992", 1), ("emm", 0), ("les miserables", 1), ("?!", 1), ("!", 0), ("strasse", 1)];
+    for (text, count) in counts {
+        assert_eq!(matching(&movies, text).len(), count, "{text}");
+        assert_eq!(find(matching(&movies, text), text), find(movies.clone(), text), "{text}");
+    }
+}
+
+#[test]
 fn a_renamed_movie_is_found_only_by_its_new_title() {
     let mut state = Ratings::default();
     at(&mut state, 2, &import(vec![movie(1, "Heat", 1995)]));

@@ -52,6 +52,25 @@ impl Titles {
     }
 }
 
+/// Returns the movies that a search for `text` chooses among. For one search, that is cheaper than an index of all.
+#[must_use]
+pub fn matching(movies: &[Movie], text: &str) -> Vec<Movie> {
+    let (title, wanted) = (folded(text.trim()), words(text));
+    let mut found = Vec::new();
+    for movie in movies {
+        // Most titles fail this test, which needs no set of their words.
+        let shown = folded(&movie.to_string());
+        if !wanted.iter().all(|word| shown.contains(word)) {
+            continue;
+        }
+        let has_words = !wanted.is_empty() && wanted.is_subset(&words(&movie.to_string()));
+        if has_words || whole(movie).contains(&title) {
+            found.push(movie.clone());
+        }
+    }
+    found
+}
+
 /// Returns a movie's normalized title, both with and without the year.
 fn whole(movie: &Movie) -> BTreeSet<String> {
     [folded(&movie.to_string()), folded(&movie.title)].into()

@@ -55,13 +55,12 @@ pub(super) fn quoted(title: &str) -> String {
 /// Lists the movies that match a title. The user picks one by list number at the prompt, or by id on the command line.
 pub(super) fn which(title: &str, found: &[(Movie, Average)], total: u32, is_prompt: bool) -> String {
     let line = |((movie, average), nth): (&(Movie, Average), u32)| {
-        let (id, ratings) = (movie.id.0, output::plural(average.count, "rating"));
-        let movie = terminal(&movie.to_string()).to_string();
-        if is_prompt {
-            format!("\n  {nth}. {movie}, {ratings} (#{id})")
-        } else {
-            format!("\n  #{id}  {movie}, {ratings}")
+        let (id, mut shown) = (movie.id.0, terminal(&movie.to_string()).to_string());
+        // `find` loads no ratings, so a count of zero could be wrong.
+        if average.count > 0 {
+            shown = format!("{shown}, {}", output::plural(average.count, "rating"));
         }
+        if is_prompt { format!("\n  {nth}. {shown} (#{id})") } else { format!("\n  #{id}  {shown}") }
     };
     let lines = found.iter().zip(1..).map(line);
     let by = if is_prompt { "its number" } else { "# and its id" };

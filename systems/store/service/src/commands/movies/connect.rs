@@ -14,9 +14,9 @@ use rumormill_store_protocol::apps::ratings::rows::imports;
 use rumormill_store_protocol::apps::ratings::{Answer, Query};
 use serde_json::Value;
 
-use super::{EAGER_RATINGS_MAX, MoviesArgs, fill, import, read, retry_briefly};
+use super::{ActionArgs, EAGER_RATINGS_MAX, MoviesArgs, fill, import, read, retry_briefly};
 use crate::commands::store::server::{only, running_stores};
-use crate::movies::data::Spool;
+use crate::movies::data::{Need, Spool};
 use crate::movies::{Embedded, OnDemand, Remote, Servers, ServersError};
 
 /// Maximum number of ratings for which a prompt starts a store, whose replicas each hold all of them in memory.
@@ -84,7 +84,7 @@ pub(super) fn open(args: &MoviesArgs) -> Result<(Box<dyn Servers>, Origin), Fail
     // Report invalid options and data before any process starts.
     let embedded = Embedded::start(args.overload, args.seed.unwrap_or(DEFAULT_SEED)).map_err(Failure::input)?;
     let bar = Bar::new();
-    let data = read(args.data.as_deref(), &bar).map_err(Failure::input)?;
+    let data = read(args.data.as_deref(), need_of(args), &bar).map_err(Failure::input)?;
     if may_share && args.action.is_none() {
         bar.clear();
         if needs_new_servers && !running_stores().is_empty() {
@@ -96,6 +96,20 @@ pub(super) fn open(args: &MoviesArgs) -> Result<(Box<dyn Servers>, Origin), Fail
         }
     }
     Ok((load(embedded, data, &bar).map_err(Failure::input)?, Origin::Private))
+}
+
+/// A single action has private servers, so they need only its movie.
+fn need_of(args: &MoviesArgs) -> Need<'_> {
+    match &args.action {
+        None | Some(ActionArgs::Change { .. }) => Need::All,
+        Some(ActionArgs::Find { movie }) => Need::Movies(movie),
+        Some(
+            ActionArgs::View { movie }
+            | ActionArgs::Average { movie }
+            | ActionArgs::Rate { movie, .. }
+            | ActionArgs::Delete { movie },
+        ) => Need::Ratings(movie),
+    }
 }
 
 /// Returns the URL of this user's running store with movies, and adopts its access token.

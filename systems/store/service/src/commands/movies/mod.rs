@@ -13,7 +13,7 @@ use rumormill_store_protocol::apps::ratings::rows::imports;
 use rumormill_store_protocol::apps::ratings::{Answer, Counts, Query, Update, UserId};
 use serde_json::json;
 
-use crate::movies::data::{DataError, Spool};
+use crate::movies::data::{DataError, Need, Spool};
 use crate::movies::{Servers, ServersError};
 use action::{Action, ActionError, Outcome};
 use args::ActionArgs;
@@ -70,9 +70,9 @@ fn greet(args: &MoviesArgs, origin: &Origin, servers: &mut dyn Servers) {
     }
 }
 
-/// Reads the data set in a folder or zip archive, or the built-in sample if `path` is `None`.
-pub(crate) fn read(path: Option<&Path>, bar: &Bar) -> Result<Spool, DataError> {
-    let data = Spool::read(path, &mut |done, all| bar.set(done / 2, all, || "reading".into()))?;
+/// Reads what is needed of the data set in a folder or zip archive, or the built-in sample if `path` is `None`.
+pub(crate) fn read(path: Option<&Path>, need: Need<'_>, bar: &Bar) -> Result<Spool, DataError> {
+    let data = Spool::read(path, need, &mut |done, all| bar.set(done / 2, all, || "reading".into()))?;
     if data.unknown > 0 {
         let ratings = output::plural(data.unknown, "rating");
         output::note(&format!("warning: {ratings} of movies that are not in the catalogue will not be shown"));

@@ -16,7 +16,7 @@ use super::ports::Ports;
 use super::{convergence, create};
 use crate::commands::movies;
 use crate::movies::Remote;
-use crate::movies::data::Spool;
+use crate::movies::data::{Need, Spool};
 use rumormill_cli::announce::{self, Announcement};
 use rumormill_cli::bar::Bar;
 use rumormill_cli::node::{runtime, shutdown_signal};
@@ -59,7 +59,7 @@ fn import(args: &UpArgs) -> Result<Option<Import>, Failure> {
         return Ok(None);
     }
     let bar = Bar::new();
-    let data = movies::read(args.data.as_deref(), &bar).map_err(Failure::input)?;
+    let data = movies::read(args.data.as_deref(), Need::All, &bar).map_err(Failure::input)?;
     Ok(Some(Import { data, bar }))
 }
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use rumormill_store_protocol::apps::ratings::Movie;
 use zip::ZipArchive;
 
-use super::rows::{self, EachRating};
+use super::rows::{self, EachRating, IsWanted};
 use super::{DataError, MOVIES, RATINGS};
 
 /// The names of the movie and rating files in each MovieLens layout. In order: ml-latest, ml-20m, ml-25m and ml-32m;
@@ -15,29 +15,45 @@ use super::{DataError, MOVIES, RATINGS};
 const LAYOUTS: [[&str; 2]; 4] =
     [[MOVIES, RATINGS], ["movies.dat", "ratings.dat"], ["u.item", "u.data"], ["movie.csv", "rating.csv"]];
 
-/// Returns the catalogue, and passes each rating to `each`.
-pub(super) fn read(
-    path: &Path,
-    progress: &mut dyn FnMut(u64, u64),
-    each: EachRating<'_>,
-) -> Result<Vec<Movie>, DataError> {
-    let failed = |file: &Path, error| DataError::File { file: file.display().to_string(), error };
-    let missing = || failed(&path.join(MOVIES), io::ErrorKind::NotFound.into());
-    let mut source = Source::open(path).map_err(|error| failed(path, error))?;
-    let [movies, ratings] = source.find().ok_or_else(missing)?.map(|name| (path.join(&name), name));
-    let mut size = |(path, name): &(PathBuf, PathBuf)| {
-        source.file(name).map(|(size, _)| size).map_err(|error| failed(path, error))
-    };
-    let (all, mut done) = (size(&movies)?.saturating_add(size(&ratings)?), 0);
-    let mut count = |bytes: u64| {
-        done += bytes;
-        progress(done.min(all), all);
-    };
-    let (_, inner) = source.file(&movies.1).map_err(|error| failed(&movies.0, error))?;
-    let movies = rows::movies(Counted { inner, count: &mut count }, &movies.0.display().to_string())?;
-    let (_, inner) = source.file(&ratings.1).map_err(|error| failed(&ratings.0, error))?;
-    rows::ratings(Counted { inner, count: &mut count }, &ratings.0.display().to_string(), each)?;
-    Ok(movies)
+/// The two files of a data set.
+pub(super) struct Files<'a> {
+    path: &'a Path,
+    source: Source<'a>,
+    /// Their paths, relative to `path`.
+    movies: PathBuf,
+    ratings: PathBuf,
+}
+
+impl<'a> Files<'a> {
+    pub(super) fn open(path: &'a Path) -> Result<Self, DataError> {
+        let source = Source::open(path).map_err(|error| unreadable(path, error))?;
+        let Some([movies, ratings]) = source.find() else {
+            return Err(unreadable(&path.join(MOVIES), io::ErrorKind::NotFound.into()));
+        };
+        Ok(Self { path, source, movies, ratings })
+    }
+
+    pub(super) fn movies(&mut self) -> Result<Vec<Movie>, DataError> {
+        let path = self.path.join(&self.movies);
+        let (_, reader) = self.source.file(&self.movies).map_err(|error| unreadable(&path, error))?;
+        rows::movies(reader, &path.display().to_string())
+    }
+
+    /// Passes the ratings of the wanted movies to `each`. `progress` receives the bytes read so far, and the file's size.
+    pub(super) fn ratings(
+        &mut self,
+        progress: &mut dyn FnMut(u64, u64),
+        is_wanted: IsWanted<'_>,
+        each: EachRating<'_>,
+    ) -> Result<(), DataError> {
+        let path = self.path.join(&self.ratings);
+        let (size, inner) = self.source.file(&self.ratings).map_err(|error| unreadable(&path, error))?;
+        rows::ratings(Counted { inner, done: 0, size, progress }, &path.display().to_string(), is_wanted, each)
+    }
+}
+
+fn unreadable(file: &Path, error: io::Error) -> DataError {
+    DataError::File { file: file.display().to_string(), error }
 }
 
 enum Source<'a> {
@@ -90,13 +106,16 @@ impl<'a> Source<'a> {
 /// A reader that reports how many bytes it has read.
 struct Counted<'a, R> {
     inner: R,
-    count: &'a mut dyn FnMut(u64),
+    done: u64,
+    size: u64,
+    progress: &'a mut dyn FnMut(u64, u64),
 }
 
 impl<R: Read> Read for Counted<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.inner.read(buffer)?;
-        (self.count)(read as u64);
+        self.done += read as u64;
+        (self.progress)(self.done.min(self.size), self.size);
         Ok(read)
     }
 }

@@ -14,7 +14,8 @@ use std::path::Path;
 
 use rumormill_store_protocol::apps::ratings::{Movie, MovieId, Row, UserId};
 
-pub(crate) use spool::Spool;
+use files::Files;
+pub(crate) use spool::{Need, Spool};
 
 /// The name of the catalogue file.
 pub const MOVIES: &str = "movies.csv";
@@ -89,8 +90,9 @@ impl Data {
     /// # Errors
     /// When a file is missing or a line is invalid.
     pub fn read(folder: &Path, progress: &mut dyn FnMut(u64, u64)) -> Result<Self, DataError> {
-        let mut ratings = Vec::new();
-        let movies = files::read(folder, progress, &mut |row| {
+        let mut files = Files::open(folder)?;
+        let (movies, mut ratings) = (files.movies()?, Vec::new());
+        files.ratings(progress, &mut |_| true, &mut |row| {
             ratings.push(row);
             Ok(())
         })?;
@@ -103,7 +105,7 @@ impl Data {
     /// Never: it is parsed like any other data, and a test checks it.
     pub fn sample() -> Result<Self, DataError> {
         let (movies, mut ratings) = (rows::movies(&include_bytes!("../sample/movies.csv")[..], MOVIES)?, Vec::new());
-        rows::ratings(&include_bytes!("../sample/ratings.csv")[..], RATINGS, &mut |row| {
+        rows::ratings(&include_bytes!("../sample/ratings.csv")[..], RATINGS, &mut |_| true, &mut |row| {
             ratings.push(row);
             Ok(())
         })?;

@@ -12,6 +12,8 @@ use super::DataError;
 
 pub(super) type EachRating<'a> = &'a mut dyn FnMut(Row) -> io::Result<()>;
 
+pub(super) type IsWanted<'a> = &'a mut dyn FnMut(MovieId) -> bool;
+
 /// The accepted names of a column. Case, spaces and punctuation are ignored.
 type Column = &'static [&'static str];
 
@@ -57,14 +59,24 @@ pub(super) fn movies(reader: impl Read, file: &str) -> Result<Vec<Movie>, DataEr
     Ok(movies)
 }
 
-pub(super) fn ratings(reader: impl Read, file: &str, each: EachRating<'_>) -> Result<(), DataError> {
+/// Passes the ratings of the wanted movies to `each`. Of other rows, only the movie's number is parsed.
+pub(super) fn ratings(
+    reader: impl Read,
+    file: &str,
+    is_wanted: IsWanted<'_>,
+    each: EachRating<'_>,
+) -> Result<(), DataError> {
     let columns = [&["userId"], MOVIE_ID, &["rating"], &["timestamp", "time", "date"]];
     read(reader, file, columns, |line, [user, movie, score, time]| {
+        let movie = MovieId(line.integer(movie, "a movie's number")?);
+        if !is_wanted(movie) {
+            return Ok(());
+        }
         // Ratings are too small for thousands separators, so a comma is a decimal mark.
         let stars = score.parse().or_else(|_| score.replace(',', ".").parse()).ok().and_then(Score::new);
         let row = Row {
             user: UserId(line.integer(user, "a user's number")?),
-            movie: MovieId(line.integer(movie, "a movie's number")?),
+            movie,
             score: stars.ok_or_else(|| line.error("a rating from 0 to 5", &format!("{score:?}")))?,
             time: line.time(time)?,
         };

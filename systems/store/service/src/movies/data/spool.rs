@@ -1,20 +1,30 @@
 //! A validated data set whose ratings are spooled to a temporary file to bound memory use.
 
-use std::collections::{BTreeSet, HashMap};
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use rumormill_store_protocol::apps::ratings::{Movie, MovieId, Row};
+use ahash::AHashSet;
+use rumormill_store_protocol::apps::ratings::{Movie, MovieId, Row, matching};
 
-use super::{Data, DataError, files};
+use super::{Data, DataError, Files};
 
 /// Ratings are partitioned by movie into this many buckets, so a lookup reads only one bucket.
 const BUCKETS: usize = 256;
 
 /// Number of rows per block in the temporary file.
 const BLOCK_ROWS: usize = 1_024;
+
+/// The part of a data set that a command needs. A text is a title, or `#` and an id.
+#[derive(Clone, Copy)]
+pub(crate) enum Need<'a> {
+    All,
+    /// The movies that a text can mean, without ratings.
+    Movies(&'a str),
+    /// Those movies and their ratings.
+    Ratings(&'a str),
+}
 
 #[derive(Default)]
 pub(crate) struct Spool {
@@ -39,9 +49,25 @@ fn bucket(movie: MovieId) -> usize {
     movie.0 as usize % BUCKETS
 }
 
+/// Returns the movies that a title, or `#` and an id, can mean.
+fn meant_by(text: &str, catalogue: &[Movie]) -> Vec<Movie> {
+    match text.trim().strip_prefix('#') {
+        Some(id) => catalogue.iter().filter(|movie| id.parse() == Ok(movie.id.0)).cloned().collect(),
+        None => matching(catalogue, text),
+    }
+}
+
+fn ids_of(movies: &[Movie]) -> AHashSet<MovieId> {
+    movies.iter().map(|movie| movie.id).collect()
+}
+
 impl Spool {
-    /// Reads a folder or zip archive, or the built-in sample if `path` is `None`.
-    pub(crate) fn read(path: Option<&Path>, progress: &mut dyn FnMut(u64, u64)) -> Result<Self, DataError> {
+    /// Reads what is needed of a folder or zip archive, or the whole built-in sample if `path` is `None`.
+    pub(crate) fn read(
+        path: Option<&Path>,
+        need: Need<'_>,
+        progress: &mut dyn FnMut(u64, u64),
+    ) -> Result<Self, DataError> {
         let mut spool = Self { buckets: (0..BUCKETS).map(|_| Bucket::default()).collect(), ..Self::default() };
         let Some(path) = path else {
             let Data { movies, ratings } = Data::sample()?;
@@ -49,14 +75,28 @@ impl Spool {
             ratings.into_iter().for_each(|row| spool.buckets[bucket(row.movie)].rest.push(row));
             return Ok(Self { movies, count, ..spool });
         };
-        let mut counts: HashMap<MovieId, u64> = HashMap::new();
-        spool.movies = files::read(path, progress, &mut |row| {
-            *counts.entry(row.movie).or_default() += 1;
-            spool.push(row)
-        })?;
-        let known: BTreeSet<MovieId> = spool.movies.iter().map(|movie| movie.id).collect();
-        spool.unknown = counts.iter().filter(|(movie, _)| !known.contains(movie)).map(|(_, count)| count).sum();
-        Ok(spool)
+        let mut files = Files::open(path)?;
+        spool.movies = files.movies()?;
+        let known = ids_of(&spool.movies);
+        if let Need::Movies(text) | Need::Ratings(text) = need {
+            let meant = meant_by(text, &spool.movies);
+            if meant.is_empty() {
+                // The whole catalogue stays, to suggest other titles.
+                return Ok(spool);
+            }
+            spool.movies = meant;
+        }
+        if let Need::Movies(_) = need {
+            return Ok(spool);
+        }
+
+        let (kept, mut unknown) = (ids_of(&spool.movies), 0);
+        let mut is_wanted = |movie| {
+            unknown += u64::from(!known.contains(&movie));
+            matches!(need, Need::All) || kept.contains(&movie)
+        };
+        files.ratings(progress, &mut is_wanted, &mut |row| spool.push(row))?;
+        Ok(Self { unknown, ..spool })
     }
 
     fn push(&mut self, row: Row) -> io::Result<()> {

@@ -17,7 +17,7 @@ fn movies(text: &str) -> Result<Vec<Movie>, String> {
 
 fn ratings(text: &str) -> Result<Vec<Row>, String> {
     let mut ratings = Vec::new();
-    let read = rows::ratings(text.as_bytes(), RATINGS, &mut |row| {
+    let read = rows::ratings(text.as_bytes(), RATINGS, &mut |_| true, &mut |row| {
         ratings.push(row);
         Ok(())
     });
@@ -249,7 +249,7 @@ fn spooled_ratings_can_be_read_by_movie() {
     let lines: String = (0..9_000).map(|user| format!("{user},{},4\n", [1, 257, 2][user % 3])).collect();
     fs::write(folder.path().join(MOVIES), "movieId,title\n1,One\n2,Two\n").unwrap();
     fs::write(folder.path().join(RATINGS), format!("userId,movieId,rating\n{lines}")).unwrap();
-    let spool = Spool::read(Some(folder.path()), &mut |_, _| {}).unwrap();
+    let spool = Spool::read(Some(folder.path()), Need::All, &mut |_, _| {}).unwrap();
     let users = |movie| spool.ratings(movie).flat_map(Result::unwrap).map(|row| row.user.0).collect::<Vec<_>>();
     assert_eq!(users(Some(MovieId(1))), (0..9_000).step_by(3).collect::<Vec<_>>());
     assert_eq!((spool.count, spool.unknown, users(None).len()), (9_000, 3_000, 9_000));
