@@ -85,7 +85,7 @@ pub enum DataError {
 }
 
 impl Data {
-    /// Reads a folder or a zip archive into memory. `progress` receives the bytes read so far and the total size.
+    /// Reads a folder or a zip archive into memory. `progress` receives the bytes of ratings read, and their total.
     ///
     /// # Errors
     /// When a file is missing or a line is invalid.
