@@ -1,20 +1,20 @@
-//! Event dispatch in a deep statechart, compared with statig on an equivalent chart:
-//! `cargo xtask bench charts`.
+//! Event dispatch in a deep statechart, ours or statig's: `charts (rumormill | statig) PAIRS`.
 //!
 //! Two leaf states are nested five levels deep. Events alternate between a transition from one leaf to the other and an
 //! event that the outermost state handles.
 
 use std::hint::black_box;
 
-use divan::counter::ItemsCount;
+use anyhow::{Result, bail, ensure};
 use rumormill_charts::{Builder, Chart, Machine, State};
 use statig::prelude::IntoStateMachineExt as _;
 
-/// The number of event pairs per sample.
-const PAIRS: u64 = 10_000;
-
-fn main() {
-    divan::main();
+fn main() -> Result<()> {
+    let [_, tool, pairs] = &Vec::from_iter(std::env::args())[..] else { bail!("usage: (rumormill | statig) PAIRS") };
+    let pairs = pairs.parse()?;
+    let counted = if tool == "rumormill" { rumormill(pairs) } else { statig(pairs) };
+    ensure!(counted == pairs, "the chart has counted {counted} events");
+    Ok(())
 }
 
 fn chart() -> Chart<u64> {
@@ -32,31 +32,24 @@ fn chart() -> Chart<u64> {
     states.into_iter().fold(Chart::build("deep"), Builder::state).begin("left").expect("the chart is valid")
 }
 
-/// Measures our statechart, with and without its spy and trace instrumentation.
-#[divan::bench(args = [false, true])]
-fn rumormill(bencher: divan::Bencher<'_, '_>, is_instrumented: bool) {
+fn rumormill(pairs: u64) -> u64 {
     let chart = chart();
     let mut machine = Machine::start(&chart, 0);
-    machine.instrument(is_instrumented);
-    bencher.counter(ItemsCount::new(2 * PAIRS)).bench_local(|| {
-        for _ in 0..PAIRS {
-            machine.handle(black_box("STEP"));
-            machine.handle(black_box("COUNT"));
-        }
-    });
-    assert!(*machine.data() > 0);
+    machine.instrument(false);
+    for _ in 0..pairs {
+        machine.handle(black_box("STEP"));
+        machine.handle(black_box("COUNT"));
+    }
+    *machine.data()
 }
 
-#[divan::bench]
-fn statig(bencher: divan::Bencher<'_, '_>) {
+fn statig(pairs: u64) -> u64 {
     let mut machine = theirs::Deep::default().state_machine();
-    bencher.counter(ItemsCount::new(2 * PAIRS)).bench_local(|| {
-        for _ in 0..PAIRS {
-            machine.handle(black_box(&theirs::Event::Step));
-            machine.handle(black_box(&theirs::Event::Count));
-        }
-    });
-    assert!(machine.count > 0);
+    for _ in 0..pairs {
+        machine.handle(black_box(&theirs::Event::Step));
+        machine.handle(black_box(&theirs::Event::Count));
+    }
+    machine.count
 }
 
 /// The same chart in statig, where states are functions.

@@ -1,11 +1,7 @@
-//! Benchmarks the community database: `cargo xtask bench communities`.
-//!
-//! Compares range-based with Bloom filter synchronization, and signed-message throughput with pyipv8's; `signed`
-//! runs only the latter. pyipv8 is skipped unless `RUMORMILL_PYTHON` (default `python3`) can import it.
+//! Benchmarks the community database. `cargo xtask bench reconciliation` compares range-based with Bloom filter
+//! synchronization. With a number of seconds, it prints how many signed messages one node has sent to another in that time.
 #![allow(clippy::unwrap_used, reason = "a benchmark may panic")]
 
-use std::io::{BufRead as _, BufReader};
-use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use rumormill_community_service::sync::{Index, Key, reconcile};
@@ -21,14 +17,11 @@ const RECORD_BYTES: usize = 250;
 /// The maximum number of messages in flight. The receiver acknowledges each batch with a signed message.
 const WINDOW: u64 = 128;
 const BATCH: u64 = 32;
-const SECONDS: u64 = 3;
-const PAIRS: usize = 5;
 
 fn main() {
-    if std::env::args().all(|word| word != "signed") {
-        synchronization();
-    }
-    signed_messages();
+    let Some(seconds) = std::env::args().nth(1).and_then(|word| word.parse().ok()) else { return synchronization() };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    println!("{}", runtime.block_on(signed_messages(Duration::from_secs_f64(seconds))));
 }
 
 fn synchronization() {
@@ -67,22 +60,6 @@ fn median(mut values: Vec<u64>) -> u64 {
     values[values.len() / 2]
 }
 
-fn signed_messages() {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let (ours, theirs): (Vec<_>, Vec<_>) = (0..PAIRS).map(|_| (runtime.block_on(ours()), pyipv8())).unzip();
-    println!(
-        "\nSigned messages of 100 bytes a second, from one peer to another on loopback; {PAIRS} alternating pairs"
-    );
-    println!("rumormill {ours:?}");
-    match theirs.into_iter().collect::<Option<Vec<u64>>>() {
-        Some(theirs) => println!(
-            "pyipv8    {theirs:?}\nratio of the medians: {:.1}",
-            median(ours) as f64 / median(theirs.clone()) as f64
-        ),
-        None => println!("skipped: there is no pyipv8; install it, and name its interpreter in RUMORMILL_PYTHON"),
-    }
-}
-
 #[derive(Default)]
 struct Stream {
     other: PeerId,
@@ -106,7 +83,7 @@ impl Application for Stream {
     }
 }
 
-async fn ours() -> u64 {
+async fn signed_messages(span: Duration) -> u64 {
     let folder = tempfile::tempdir().unwrap();
     let start = async |name: &str| {
         let config = Config::new(Stream::TYPES, Master::None(CommunityId::default())).unwrap();
@@ -123,21 +100,8 @@ async fn ours() -> u64 {
         };
         node.call(move |peer, cx| peer.act(cx, begin)).await.unwrap();
     }
-    tokio::time::sleep(Duration::from_secs(SECONDS)).await;
+    tokio::time::sleep(span).await;
     let acknowledged = sender.call(|peer, _| peer.application.received * BATCH).await.unwrap();
     sender.stop().await.and(receiver.stop().await).unwrap();
-    acknowledged / SECONDS
-}
-
-fn pyipv8() -> Option<u64> {
-    let python = || {
-        let mut command = Command::new(std::env::var("RUMORMILL_PYTHON").unwrap_or("python3".into()));
-        command.args(["-c", include_str!("ipv8_peer.py")]).stdin(Stdio::piped()).stdout(Stdio::piped());
-        command
-    };
-    let mut receiver = python().spawn().ok()?;
-    let port = BufReader::new(receiver.stdout.take()?).lines().next().and_then(Result::ok);
-    let output = port.and_then(|port| python().args([port, SECONDS.to_string()]).output().ok());
-    receiver.wait().ok()?;
-    Some(String::from_utf8_lossy(&output?.stdout).trim().parse::<u64>().ok()? / SECONDS)
+    acknowledged
 }

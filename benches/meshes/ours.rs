@@ -1,41 +1,62 @@
-//! Measures statechart events sent from a `Publisher` to a `Listener`, over direct links and through RabbitMQ.
+//! Statechart events over direct links or through RabbitMQ, and trace lines that `rumormill snoop` prints.
 
 use std::path::Path;
+use std::process::Stdio;
 
 use anyhow::{Context as _, Result};
 use rumormill_mesh::{Broker, Keys, Links, Listener, ListenerEvent, Message, Network, Publisher, Transport};
 use serde_json::Value;
+use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
+use tokio::process::{Child, ChildStdout, Command};
 
-use super::{Pair, Publish, Receive, Row, number};
+use super::{Publish, Receive, number};
+
+/// What precedes the numbered text in a trace line.
+const TRACE_START: &str = "[2027-01-01 00:00:00.000000] [clock] e->TICK() idle->";
+
+/// Publishes trace lines.
+pub struct Tracer {
+    publisher: Publisher,
+    _links: Links,
+}
+
+/// A `rumormill snoop`, which ends when this is dropped.
+pub struct Snooper {
+    lines: Lines<BufReader<ChildStdout>>,
+    _process: Child,
+}
+
+async fn open_links(folder: &Path, others: &[&Links]) -> Result<Links> {
+    let contacts = Vec::from_iter(others.iter().map(|other| other.contact()));
+    Ok(Links::open(folder, ([127, 0, 0, 1], 0).into(), &contacts).await?)
+}
 
 /// Sets up two directly linked endpoints, whose keys are stored in `folder`.
-pub async fn links(folder: &Path) -> Result<Row> {
-    let here = ([127, 0, 0, 1], 0).into();
-    let first = Links::open(folder.join("first"), here, &[]).await?;
-    let second = Links::open(folder.join("second"), here, &[first.contact()]).await?;
-    Ok(Row {
-        name: "rumormill, links",
-        encrypted: "by network, and on the link",
-        acknowledged: "by the other program",
-        pair: pair(first.into(), second.into(), 200_000).await?,
-        figures: Vec::new(),
-    })
+pub async fn links(folder: &Path) -> Result<(Publisher, Listener)> {
+    let first = open_links(&folder.join("first"), &[]).await?;
+    let second = open_links(&folder.join("second"), &[&first]).await?;
+    pair(first.into(), second.into())
 }
 
-pub async fn broker(broker: Broker) -> Result<Row> {
-    Ok(Row {
-        name: "rumormill, RabbitMQ",
-        encrypted: "by network",
-        acknowledged: "by the broker, and to it",
-        pair: pair(broker.clone().into(), broker.into(), 30_000).await?,
-        figures: Vec::new(),
-    })
+pub fn broker(broker: Broker) -> Result<(Publisher, Listener)> {
+    pair(broker.clone().into(), broker.into())
 }
 
-async fn pair(from: Transport, to: Transport, burst_size: usize) -> Result<Box<Pair<Publisher, Listener>>> {
+fn pair(from: Transport, to: Transport) -> Result<(Publisher, Listener)> {
     let keys: Keys = Keys::generate().parse()?;
     let listener = Listener::start(to, Network::Mesh, "clock", keys.clone());
-    Pair::establish(Publisher::start(from, Network::Mesh, keys), listener, burst_size).await
+    Ok((Publisher::start(from, Network::Mesh, keys), listener))
+}
+
+pub async fn snoop(folder: &Path) -> Result<(Tracer, Snooper)> {
+    let links = open_links(folder, &[]).await?;
+    let key = Keys::generate();
+    let mut command = Command::new(std::env::var("RUMORMILL_BENCH_PROGRAM")?);
+    command.args(["snoop", "trace", "--key", &key, "--join", &links.contact().to_string()]);
+    let mut process = command.stdout(Stdio::piped()).kill_on_drop(true).spawn()?;
+    let lines = BufReader::new(process.stdout.take().context("the output is a pipe")?).lines();
+    let publisher = Publisher::start(links.clone(), Network::Trace, key.parse()?);
+    Ok((Tracer { publisher, _links: links }, Snooper { lines, _process: process }))
 }
 
 impl Publish for Publisher {
@@ -57,5 +78,19 @@ impl Receive for Listener {
                 other => anyhow::bail!("{other:?}"),
             }
         }
+    }
+}
+
+impl Publish for Tracer {
+    async fn send_text(&self, text: String) -> Result<()> {
+        self.publisher.publish("", &Message::Text(format!("{TRACE_START}{text}"))).await;
+        Ok(())
+    }
+}
+
+impl Receive for Snooper {
+    async fn receive_number(&mut self) -> Result<usize> {
+        let line = self.lines.next_line().await?.context("the snoop has ended")?;
+        number(line.split_once("idle->").with_context(|| format!("the snoop has printed {line:?}"))?.1)
     }
 }

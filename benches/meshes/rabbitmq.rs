@@ -9,37 +9,30 @@ use amqprs::connection::{Connection, OpenConnectionArguments};
 use anyhow::{Context as _, Result};
 use tokio::sync::mpsc::UnboundedReceiver;
 
-use super::{Pair, Publish, Receive, Row, number};
+use super::{Publish, Receive, number};
 
 const EXCHANGE: &str = "plain";
 const KEY: &str = "clock";
 
 /// An AMQP channel, together with the connection that must stay open for it.
-#[derive(Clone)]
-struct End {
+pub struct End {
     channel: Channel,
     _connection: Connection,
 }
 
-struct Subscription {
+pub struct Subscription {
     messages: UnboundedReceiver<ConsumerMessage>,
     _end: End,
 }
 
-pub async fn plain(port: u16) -> Result<Row> {
+pub async fn plain(port: u16) -> Result<(End, Subscription)> {
     let (publisher, end) = (End::open(port).await?, End::open(port).await?);
     let queue = end.channel.queue_declare(QueueDeclareArguments::exclusive_server_named()).await?;
     let (queue, ..) = queue.context("RabbitMQ names no queue")?;
     end.channel.queue_bind(QueueBindArguments::new(&queue, EXCHANGE, KEY)).await?;
     let (_, messages) =
         end.channel.basic_consume_rx(BasicConsumeArguments::new(&queue, "").auto_ack(true).finish()).await?;
-    Ok(Row {
-        name: "RabbitMQ, amqprs",
-        encrypted: "no",
-        acknowledged: "no",
-        pair: Pair::establish(publisher, Subscription { messages, _end: end }, 30_000).await?,
-        figures: Vec::new(),
-    })
+    Ok((publisher, Subscription { messages, _end: end }))
 }
 
 impl End {

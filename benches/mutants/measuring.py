@@ -1,1 +1,1 @@
-../programs/measuring.py
+../speed/measuring.py

@@ -15,37 +15,25 @@ use catalogue::{BENCHMARKS, Benchmark, Program};
 /// The variable that names the binary to measure.
 const PROGRAM: &str = "RUMORMILL_BENCH_PROGRAM";
 
+/// The packages of every release build here. Their libraries then have the same features, and are compiled only once.
+const PACKAGES: [&str; 3] = ["--package=rumormill", "--package=rumormill-benches", "--package=gossip"];
+
 /// A benchmark starts a line with this to say what it could not measure, such as a peer that is not installed.
 const SKIPPED: &str = "skipped: ";
 
-/// Runs the benchmark that the first argument names, with the other arguments, or all if there is none. Returns whether
-/// none failed.
+/// Runs the benchmark that the first argument names, with the other arguments. Returns whether it has succeeded.
 pub fn run(arguments: &[String]) -> Result<bool> {
-    let (chosen, options) = match arguments {
-        [] => (BENCHMARKS, arguments),
-        [flag, ..] if matches!(flag.as_str(), "--list" | "--help" | "-h") => {
-            BENCHMARKS.iter().for_each(|benchmark| println!("{:<12} {}", benchmark.name, benchmark.about));
-            return Ok(true);
+    let Some((name, options)) = arguments.split_first().filter(|(name, _)| !name.starts_with('-')) else {
+        for benchmark in BENCHMARKS {
+            println!("{:<15} {}", benchmark.name, benchmark.about);
         }
-        [name, options @ ..] => (std::slice::from_ref(named(name)?), options),
+        return Ok(true);
     };
+    let mut command = command(named(name)?);
     let mut runner = Runner::default();
     let binary = binary(&mut runner)?;
     println!("\nHardware: {}", hardware());
-
-    let mut outcomes = Vec::new();
-    for benchmark in chosen {
-        if arguments.is_empty() && matches!(benchmark.program, Program::LongScript(_)) {
-            let skips = vec![format!("it takes hours; run `cargo xtask bench {}`", benchmark.name)];
-            outcomes.push(Outcome { name: benchmark.name, has_succeeded: true, skips });
-            continue;
-        }
-        println!("\n== {}: {}", benchmark.name, benchmark.about);
-        let mut command = command(benchmark);
-        outcomes.push(measure(&mut runner, benchmark.name, command.args(options).env(PROGRAM, &binary))?);
-    }
-    println!("\n{}", summary(&outcomes));
-    Ok(outcomes.iter().all(|outcome| outcome.has_succeeded))
+    measure(&mut runner, command.args(options).env(PROGRAM, &binary))
 }
 
 /// Builds the release, unless the user has named another binary.
@@ -53,7 +41,7 @@ fn binary(runner: &mut Runner) -> Result<PathBuf> {
     if let Some(named) = std::env::var_os(PROGRAM) {
         return fs::canonicalize(&named).with_context(|| format!("{PROGRAM} names {}", named.display()));
     }
-    runner.run(cargo().args(["build", "--release", "--locked"]))?;
+    runner.run(cargo().args(["build", "--release", "--locked", "--bin=rumormill"]).args(PACKAGES))?;
     Ok(target().join("release/rumormill"))
 }
 
@@ -64,65 +52,32 @@ fn named(name: &str) -> Result<&'static Benchmark> {
 }
 
 fn command(benchmark: &Benchmark) -> Command {
-    let mut command;
     match benchmark.program {
-        Program::Script(file) => command = python(&format!("benches/programs/{file}")),
-        Program::LongScript(file) => command = python(&format!("benches/{file}")),
-        Program::Search(options) => {
-            command = cargo();
-            command.args(["bench", "--quiet", "--locked", "--profile=release"]);
-            // With the binary's package the libraries have the binary's features, so most are not compiled again.
-            command.args(["--package=rumormill", "--package=rumormill-bugs", "--bench=bugs", "--"]).args(options);
+        Program::Script(file) => {
+            let mut python = Command::new("python3");
+            python.args(["-u", "-B", &format!("benches/{file}")]);
+            python
         }
-        Program::Bench(name) => command = cargo_bench(name, "bench"),
-        Program::Released(name) => command = cargo_bench(name, "release"),
+        Program::Search(options) => cargo_bench("bugs", &["--package=rumormill-bugs"], options),
+        Program::Bench(name) => cargo_bench(name, &[], &[]),
     }
-    command
 }
 
-fn cargo_bench(name: &str, profile: &str) -> Command {
+fn cargo_bench(name: &str, more_packages: &[&str], options: &[&str]) -> Command {
     let mut command = cargo();
-    command.args(["bench", "--quiet", "--locked", "--profile", profile]);
-    command.args(["--package=rumormill-benches", "--bench", name, "--"]);
+    command.args(["bench", "--quiet", "--locked", "--profile=release"]).args(PACKAGES).args(more_packages);
+    command.args(["--bench", name, "--"]).args(options);
     command
 }
 
-fn python(script: &str) -> Command {
-    let mut command = Command::new("python3");
-    command.args(["-u", "-B", script]);
-    command
-}
-
-/// How one benchmark ended.
-struct Outcome {
-    name: &'static str,
-    has_succeeded: bool,
-    /// What it left out, and why.
-    skips: Vec<String>,
-}
-
-fn measure(runner: &mut Runner, name: &'static str, command: &mut Command) -> Result<Outcome> {
+/// Runs a benchmark, and then repeats what it has left out. Returns whether it has succeeded.
+fn measure(runner: &mut Runner, command: &mut Command) -> Result<bool> {
     let mut skips = Vec::new();
     let has_succeeded = runner.read(command, |line| skips.extend(line.strip_prefix(SKIPPED).map(str::to_owned)))?;
-    Ok(Outcome { name, has_succeeded, skips })
-}
-
-fn summary(outcomes: &[Outcome]) -> String {
-    let mut lines = Vec::new();
-    let (mut complete, mut failed, mut skipped) = (0, 0, 0);
-    for Outcome { name, has_succeeded, skips } in outcomes {
-        lines.extend(skips.iter().map(|skip| format!("SKIPPED {name}: {skip}")));
-        if !has_succeeded {
-            lines.push(format!("FAILED {name}"));
-            failed += 1;
-        } else if skips.is_empty() {
-            complete += 1;
-        } else {
-            skipped += 1;
-        }
+    for skip in skips {
+        runner.print(&format!("SKIPPED: {skip}"));
     }
-    lines.push(format!("{complete} complete, {failed} failed, {skipped} skipped in whole or in part"));
-    lines.join("\n")
+    Ok(has_succeeded)
 }
 
 fn hardware() -> String {
@@ -140,24 +95,34 @@ mod tests {
     use super::*;
     use crate::command::root;
 
+    /// Returns whether a script of `benches/speed` succeeds, and what is printed.
+    fn run_script(script: &str) -> (bool, String) {
+        let mut runner = Runner { buffer: Some(String::new()), ..Runner::default() };
+        let mut python = Command::new("python3");
+        python.args(["-B", "-c", &format!("from comparing import *; from measuring import *; import run\n{script}")]);
+        let has_succeeded = measure(&mut runner, python.current_dir(root().join("benches/speed"))).unwrap();
+        (has_succeeded, runner.buffer.unwrap())
+    }
+
     #[test]
     fn a_missing_peer_counts_as_skipped_and_an_error_as_failed() {
-        let mut runner = Runner { buffer: Some(String::new()), ..Runner::default() };
-        let scripts = [
-            ("whole", "table('a', 'b'); row(1, measure('true').code)"),
-            ("lonely", "is_installed('no-such-peer')"),
-            ("broken", "measure('false')"),
-        ];
-        let outcomes = scripts.map(|(name, script)| {
-            let mut python = Command::new("python3");
-            python.args(["-B", "-c", &format!("from measuring import *; {script}")]);
-            measure(&mut runner, name, python.current_dir(root().join("benches/programs"))).unwrap()
-        });
-        assert!(runner.buffer.unwrap().contains("| a | b |\n|-|-|\n| 1 | 0 |\n"));
-        assert_eq!(
-            summary(&outcomes),
-            "SKIPPED lonely: no-such-peer is not on PATH\nFAILED broken\n1 complete, 1 failed, 1 skipped in whole or in part"
-        );
+        let (has_succeeded, output) = run_script("is_installed('no-such-peer')");
+        assert!(has_succeeded && output.ends_with("SKIPPED: no-such-peer is not on PATH\n"), "{output}");
+        assert!(!run_script("measure('false')").0);
+    }
+
+    #[test]
+    fn the_table_has_the_worst_ratio_first_and_names_what_outgrows_its_input() {
+        let script = "it = Comparisons()\n\
+            it.add(Job('sort {} rows', 'Rust', 'a'), tenfold(100), lambda n: Cost(n / 100, 7), lambda n: Cost(n / 25))\n\
+            it.add(Job('join {} rows', 'page', 'b'), tenfold(2), lambda n: Cost(n * n), lambda n: Cost(10 * n))\n\
+            it.print()";
+        let expected = "\
+            | join 2 / 20 rows | page | b | 5 / 0.5 | 4 / 400 |  |\n\
+            | sort 100 / 1,000 rows | Rust | a | 4 / 4 | 1 / 10 | 7 / 7 |\n\n\
+            Grows faster than its input: join 2 / 20 rows (time 100-fold)\n";
+        let (has_succeeded, output) = run_script(script);
+        assert!(has_succeeded && output.ends_with(expected), "{output}");
     }
 
     #[test]
@@ -174,11 +139,8 @@ mod tests {
         let manifest = fs::read_to_string(root().join("benches/Cargo.toml")).unwrap();
         for benchmark in BENCHMARKS {
             match benchmark.program {
-                Program::Script(file) => assert!(root().join("benches/programs").join(file).is_file(), "{file}"),
-                Program::LongScript(file) => assert!(root().join("benches").join(file).is_file(), "{file}"),
-                Program::Bench(name) | Program::Released(name) => {
-                    assert!(manifest.contains(&format!("[[bench]]\nname = {name:?}")), "{name}");
-                }
+                Program::Script(file) => assert!(root().join("benches").join(file).is_file(), "{file}"),
+                Program::Bench(name) => assert!(manifest.contains(&format!("[[bench]]\nname = {name:?}")), "{name}"),
                 Program::Search(_) => {}
             }
         }
@@ -187,6 +149,6 @@ mod tests {
     #[test]
     fn an_unknown_name_is_refused_with_the_known_ones() {
         let error = run(&["bug".into()]).unwrap_err().to_string();
-        assert!(error.starts_with("unknown benchmark \"bug\"; the benchmarks are bugs, "), "{error}");
+        assert!(error.starts_with("unknown benchmark \"bug\"; the benchmarks are all, bugs, "), "{error}");
     }
 }

@@ -29,14 +29,14 @@ const HELP: &str = "\
 Development tasks
 
 Usage: cargo xtask test [OPTIONS]
-       cargo xtask bench [--list | NAME [ARGUMENT...]]
+       cargo xtask bench [NAME [ARGUMENT...]]
        cargo xtask deny
        cargo xtask dist
        cargo xtask package [git | registry]
 
 test   Runs the quick tier of the tests. It needs Rust, a C compiler and Python, and installs only into target/.
        Ends with the time of each step, the failing tests, their messages and `N passed, N failed, N skipped`.
-bench  Builds the release, runs one benchmark or all beside their peers, and prints the tables of docs/results/figures.md.
+bench  Builds the release, and runs one benchmark of docs/results/figures.md. Without a name, it lists them.
        A peer that is not installed is reported as skipped. All of them take over an hour on two cores.
 deny   Checks the licences and sources of all crates against deny.toml. Installs cargo-deny if it is missing.
 dist   Builds a Python wheel and an archive of the binary into target/dist, and uses both on a PATH without Rust.

@@ -1,17 +1,19 @@
-//! The simulator benchmark's two workloads on madsim, with nodes that communicate over UDP. The `simulators` benchmark
-//! runs this program.
+//! A flood and pings on madsim, with nodes that communicate over UDP: `(flood | ping) PEERS RUNS`. Prints the number of
+//! events. The loads are those of `rumormill run flood` and of `benches/simulators`.
 
 #[cfg(not(madsim))]
 fn main() {
-    eprintln!("build with RUSTFLAGS=\"--cfg madsim\", as `cargo bench` does");
+    eprintln!("build with RUSTFLAGS=\"--cfg madsim\"");
     std::process::exit(2);
 }
 
 #[cfg(madsim)]
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [load, peers] = arguments.as_slice() else { panic!("usage: rumormill-bench-madsim flood|ping PEERS") };
-    loads::measure(load, peers.parse().expect("a number of peers"));
+    let [load, peers, runs] = arguments.as_slice() else { panic!("usage: (flood | ping) PEERS RUNS") };
+    let run = if load == "flood" { loads::flood } else { loads::ping };
+    let seeds = 1..=runs.parse().expect("a number of runs");
+    println!("{}", seeds.map(|seed| run(seed, peers.parse().expect("a number of peers"))).sum::<u64>());
 }
 
 #[cfg(madsim)]
@@ -19,7 +21,7 @@ mod loads {
     use std::net::{IpAddr, Ipv4Addr, SocketAddr};
     use std::sync::Arc;
     use std::sync::atomic::{AtomicU64, Ordering};
-    use std::time::{Duration, Instant};
+    use std::time::Duration;
 
     use madsim::net::UdpSocket;
     use madsim::runtime::Runtime;
@@ -27,29 +29,6 @@ mod loads {
     use rumormill_core::{Rng, Topology};
 
     const PORT: u16 = 1999;
-
-    /// Runs seeds 1, 2, … for at least a second, and prints the figures in the format that `simulators` parses.
-    pub fn measure(load: &str, peers: u32) {
-        let base = peak_memory_bytes();
-        let (mut events, mut busy, begun, mut peak) = (0, Duration::ZERO, Instant::now(), 0);
-        for seed in 1.. {
-            let (more, time) = match load {
-                "flood" => flood(seed, peers),
-                "ping" => ping(seed, peers),
-                other => panic!("no load {other}"),
-            };
-            events += more;
-            busy += time;
-            if seed == 1 {
-                peak = peak_memory_bytes();
-            }
-            if begun.elapsed() > Duration::from_secs(1) {
-                break;
-            }
-        }
-        let bytes_per_peer = (peak - base) as f64 / f64::from(peers);
-        println!("figures {events} {} {bytes_per_peer}", busy.as_secs_f64());
-    }
 
     fn runtime(seed: u64, loss: f64) -> Runtime {
         let mut config = madsim::Config::default();
@@ -63,7 +42,7 @@ mod loads {
         SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, high, mid, low)), PORT)
     }
 
-    fn flood(seed: u64, peers: u32) -> (u64, Duration) {
+    pub fn flood(seed: u64, peers: u32) -> u64 {
         let runtime = runtime(seed, 0.0);
         let (events, heard) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
         for peerid in 1..=peers {
@@ -91,25 +70,23 @@ mod loads {
                 }
             });
         }
-        let begun = Instant::now();
         runtime.block_on(async move {
             while heard.load(Ordering::Relaxed) < u64::from(peers) {
                 time::sleep(Duration::from_millis(10)).await;
             }
         });
-        (events.load(Ordering::Relaxed), begun.elapsed())
+        events.load(Ordering::Relaxed)
     }
 
-    fn ping(seed: u64, peers: u32) -> (u64, Duration) {
+    pub fn ping(seed: u64, peers: u32) -> u64 {
         let runtime = runtime(seed, 0.01);
         let events = Arc::new(AtomicU64::new(0));
         for peerid in 1..=peers {
             let node = runtime.create_node().ip(address(peerid).ip()).build();
             node.spawn(pinger(seed, peers, peerid, Arc::clone(&events)));
         }
-        let begun = Instant::now();
         runtime.block_on(async { time::sleep(Duration::from_secs(5)).await });
-        (events.load(Ordering::Relaxed), begun.elapsed())
+        events.load(Ordering::Relaxed)
     }
 
     async fn pinger(seed: u64, peers: u32, me: u32, events: Arc<AtomicU64>) {
@@ -136,11 +113,5 @@ mod loads {
             }
             events.fetch_add(1, Ordering::Relaxed);
         }
-    }
-
-    fn peak_memory_bytes() -> u64 {
-        let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-        let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-        line.and_then(|line| line.trim().trim_end_matches(" kB").parse::<u64>().ok()).unwrap_or(0) * 1024
     }
 }

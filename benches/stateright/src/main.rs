@@ -1,4 +1,4 @@
-//! Checks one model with one tool, and prints the number of states. `benches/programs/exhaustive.py` runs it.
+//! Checks one model with one tool, and prints the number of states. `benches/speed/simulators.py` runs it.
 
 mod ours;
 mod servers;

@@ -1,6 +1,6 @@
-//! Runs the program of `benches/tokio/speed` on madsim, and prints the number of datagrams.
+//! Runs the program of `benches/hosts` on madsim, and prints the number of datagrams.
 
-#[path = "../../../tokio/speed/src/program.rs"]
+#[path = "../../../hosts/program.rs"]
 mod program;
 
 use std::net::SocketAddr;

@@ -1,6 +1,6 @@
 """Runs unmodified tokio libraries in the simulator: checks that their digests repeat, and searches for their real bugs.
 
-Usage: python3 benches/programs/tokio_libraries.py [digests | LIBRARY VERSION [SECONDS]]
+Usage: python3 benches/tokio/libraries.py [digests | LIBRARY VERSION [SECONDS]]
 
 Without arguments it does both, for the versions in BUGS. The exit code is then 1 if a digest differs, a version with a
 bug passes, or a fixed version fails.

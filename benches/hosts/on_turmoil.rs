@@ -1,6 +1,5 @@
 //! Runs the program on turmoil, and prints the number of datagrams.
 
-#[path = "../program.rs"]
 mod program;
 
 use std::net::SocketAddr;

@@ -1,7 +1,9 @@
-"""Compares `ring sync` with Syncthing between two network namespaces. Usage: cargo xtask bench ring-sync [ROUNDS]
+"""Prints the seconds from a change in one device's folder until another device has it.
 
-It needs `syncthing`, `ip`, `unshare` and `nsenter`. Each device of ours runs a ring node and `ring sync`. The time runs
-from a change in one folder until the other has it, and the bytes are those on their link, in both directions.
+Usage: unshare --map-root-user --net python3 ring_sync.py (rumormill | syncthing) (files | megabytes) SIZE
+
+The second device gets a network namespace of its own. Each device of ours runs a ring node and `ring sync`. After a
+large file, one byte is inserted into it.
 """
 
 import contextlib
@@ -9,7 +11,6 @@ import filecmp
 import json
 import os
 import random
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -18,10 +19,9 @@ import urllib.request
 from collections.abc import Callable
 from pathlib import Path
 
-from measuring import RUMORMILL, is_installed
+from measuring import RUMORMILL, is_listening, wait_until
 
 ADDRESSES = ["10.9.0.1", "10.9.0.2"]
-TIMEOUT_SECONDS = 600
 SYNCTHING_CONFIG = """<configuration version="36">
 <folder id="shared" path="{folder}" fsWatcherEnabled="false"><device id="{ids[0]}"/><device id="{ids[1]}"/></folder>
 <device id="{ids[0]}"><address>tcp://10.9.0.1:22000</address></device>
@@ -54,14 +54,6 @@ class Devices(contextlib.ExitStack):
         return process
 
 
-def wait_until(condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while not condition():
-        if time.monotonic() > deadline:
-            raise TimeoutError
-        time.sleep(0.02)
-
-
 def start_ours(devices: Devices) -> Callable[[], object]:
     join: list[str] = []
     for device, folder in enumerate(devices.folders):
@@ -92,23 +84,18 @@ def start_syncthing(devices: Devices) -> Callable[[], object]:
         request = urllib.request.Request("http://127.0.0.1:8384/rest/db/scan", b"", {"X-API-Key": "key"})
         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
 
-    time.sleep(5)
+    wait_until(lambda: is_listening(8384))
     return scan
 
 
-def link_bytes() -> int:
-    lines = Path("/proc/net/dev").read_text().splitlines()
-    fields = next(line for line in lines if "first:" in line).split(":")[1].split()
-    return int(fields[0]) + int(fields[8])
-
-
-def transfer(devices: Devices, scan: Callable[[], object], top: str, files: dict[str, bytes]) -> tuple[float, int]:
+def transfer(devices: Devices, scan: Callable[[], object], top: str, files: dict[str, bytes]) -> float:
     """Writes files at or below `top` outside of the first folder, moves them into it, and waits for the second."""
     for name, content in files.items():
         (devices.root / name).parent.mkdir(parents=True, exist_ok=True)
         (devices.root / name).write_bytes(content)
     os.sync()
-    time.sleep(3)
+    # The change falls at a random moment between two polls.
+    time.sleep(1 + random.random())
     pending = [(devices.folders[1] / name, len(content)) for name, content in files.items()]
 
     def has_arrived() -> bool:
@@ -116,49 +103,29 @@ def transfer(devices: Devices, scan: Callable[[], object], top: str, files: dict
             pending.pop()
         return not pending
 
-    started, before = time.monotonic(), link_bytes()
+    started = time.monotonic()
     (devices.root / top).rename(devices.folders[0] / top)
     scan()
     wait_until(has_arrived)
-    result = time.monotonic() - started, link_bytes() - before
+    seconds = time.monotonic() - started
     assert all(filecmp.cmp(devices.folders[0] / name, devices.folders[1] / name, shallow=False) for name in files)
-    return result
+    return seconds
 
 
-def compare(second: list[str]) -> None:
-    large = random.randbytes(100_000_000)
-    small = {f"small/{number % 100}/{number}": random.randbytes(1024) for number in range(10_000)}
-    groups = [
-        {"10,000 files of 1 KiB": ("small", small)},
-        {
-            "a file of 100 MB": ("large", {"large": large}),
-            "one byte inserted": ("large", {"large": large[:1_000_000] + b"!" + large[1_000_000:]}),
-        },
-    ]
-    tools = {"ours": start_ours}
-    if is_installed("syncthing"):
-        tools["Syncthing"] = start_syncthing
-    for group in groups:
-        results: dict[tuple[str, str], list[tuple[float, int]]] = {}
-        for _ in range(int(sys.argv[1]) if len(sys.argv) > 1 else 3):
-            for tool, start in tools.items():
-                with Devices(second) as devices:
-                    scan = start(devices)
-                    transfer(devices, scan, "warm-up", {"warm-up": b"connected"})
-                    for case, (top, files) in group.items():
-                        results.setdefault((case, tool), []).append(transfer(devices, scan, top, files))
-        for (case, tool), runs in sorted(results.items()):
-            seconds, moved = (statistics.median(column) for column in zip(*runs, strict=True))
-            every = " ".join(f"{run[0]:.2f}" for run in runs)
-            print(f"{case:22} {tool:10} {seconds:6.2f} s {moved / 1e6:8.2f} MB   ({every})", flush=True)
+def make_changes(second: list[str], tool: str, change: str, size: int) -> None:
+    with Devices(second) as devices:
+        scan = start_ours(devices) if tool == "rumormill" else start_syncthing(devices)
+        transfer(devices, scan, "warm-up", {"warm-up": b"connected"})
+        if change == "files":
+            files = {f"small/{number % 100}/{number}": random.randbytes(1024) for number in range(size)}
+            print(transfer(devices, scan, "small", files))
+            return
+        large = random.randbytes(size * 1_000_000)
+        print(transfer(devices, scan, "large", {"large": large}))
+        print(transfer(devices, scan, "large", {"large": large[:1_000_000] + b"!" + large[1_000_000:]}))
 
 
-def main() -> None:
-    if not is_installed("ip", "unshare", "nsenter"):
-        return
-    if os.environ.get("RING_SYNC_NAMESPACE") is None:
-        command = ["unshare", "--map-root-user", "--net", *sys.orig_argv]
-        sys.exit(subprocess.call(command, env={**os.environ, "RING_SYNC_NAMESPACE": "1"}))
+def main(tool: str, change: str, size: str) -> None:
     with subprocess.Popen(["unshare", "--net", "cat"], stdin=subprocess.PIPE) as holder:
         wait_until(lambda: os.readlink(f"/proc/{holder.pid}/ns/net") != os.readlink("/proc/self/ns/net"))
         second = ["nsenter", f"--net=/proc/{holder.pid}/ns/net"]
@@ -166,8 +133,8 @@ def main() -> None:
         for prefix, link, address in zip([[], second], ["first", "second"], ADDRESSES, strict=True):
             for command_line in [f"addr add {address}/24 dev {link}", f"link set {link} up", "link set lo up"]:
                 subprocess.check_call([*prefix, "ip", *command_line.split()])
-        compare(second)
+        make_changes(second, tool, change, int(size))
 
 
 if __name__ == "__main__":
-    main()
+    main(*sys.argv[1:])

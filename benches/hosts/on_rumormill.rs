@@ -1,7 +1,6 @@
 //! Searches the program without faults, and prints the number of datagrams. Each host has its own process, coverage
 //! is recorded, and one in 16 runs twice.
 
-#[path = "../program.rs"]
 mod program;
 
 use std::net::SocketAddr;

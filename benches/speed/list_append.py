@@ -1,4 +1,4 @@
-"""Prints a list-append history as EDN: `list_append.py TRANSACTIONS [STALE]`. See docs/results/figures.md.
+"""Prints a list-append history as EDN: `list_append.py TRANSACTIONS [STALE]`.
 
 Ten clients work on ten keys at a time, with 256 appends to each. A fraction STALE of the reads misses the last append.
 """
