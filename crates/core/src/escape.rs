@@ -52,19 +52,27 @@ pub fn mermaid(text: &str) -> impl Display {
 }
 
 /// Escapes a CSV field (RFC 4180). Text that a spreadsheet would evaluate as a formula gets a leading apostrophe.
-pub fn csv(text: &str) -> impl Display {
-    fmt::from_fn(move |f| {
-        let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']) && !text.parse().is_ok_and(f64::is_finite);
-        let mark = if is_formula { "'" } else { "" };
-        // The file may be shown in a terminal too.
-        let text = text.split('\r').map(|part| terminal(part).to_string()).collect::<Vec<_>>().join("\r");
-        // Spreadsheets may also split at semicolons and tabs.
-        if text.contains([',', ';', '\t', '"', '\n', '\r']) || text.starts_with(' ') || text.ends_with(' ') {
-            write!(f, "\"{mark}{}\"", text.replace('"', "\"\""))
-        } else {
-            write!(f, "{mark}{text}")
+#[must_use]
+pub fn csv(text: &str) -> Cow<'_, str> {
+    if text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
+        return text.into();
+    }
+    let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']) && !text.parse().is_ok_and(f64::is_finite);
+    // Spreadsheets may also split at semicolons and tabs.
+    let has_separator = text.bytes().any(|byte| matches!(byte, b',' | b';' | b'\t' | b'"' | b'\n' | b'\r'));
+    let quote = if has_separator || text.starts_with(' ') || text.ends_with(' ') { "\"" } else { "" };
+    let mut field = String::with_capacity(text.len() + 4);
+    field.extend([quote, if is_formula { "'" } else { "" }]);
+    for c in text.chars() {
+        match c {
+            '"' => field.push_str("\"\""),
+            // The file may be shown in a terminal too.
+            c if c.is_control() && c != '\r' => _ = write!(field, "{}", terminal(c.encode_utf8(&mut [0; 4]))),
+            c => field.push(c),
         }
-    })
+    }
+    field.push_str(quote);
+    field.into()
 }
 
 /// Escapes the control characters that a terminal would interpret, except for line feeds and tabs.

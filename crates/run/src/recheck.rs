@@ -1,8 +1,9 @@
 //! Checks properties against the trace of a recorded run.
 
 use crate::PropertyLine;
-use rumormill_core::Outcome;
 use rumormill_core::property::listed;
+use rumormill_core::trace::{Event, EventId, Kind};
+use rumormill_core::{Instant, Outcome, PeerId};
 use rumormill_trace::{Run, State, Violation};
 use serde::Serialize;
 
@@ -65,10 +66,10 @@ impl Workbench {
             return Err(Problem::field("property", message).next("run the experiment again to check it").into());
         }
         require_complete(run)?;
-        let mut events = 0;
-        for event in run.events() {
-            let event = event.map_err(|error| Problem::new(format!("{} cannot be read: {error}", file.name)))?;
-            events += 1;
+        let mut events = run.events();
+        let mut event = Event::new(EventId::default(), Instant::ZERO, PeerId(0), Kind::Note);
+        while let Some(read) = events.next_into(&mut event) {
+            read.map_err(|error| Problem::new(format!("{} cannot be read: {error}", file.name)))?;
             checker.read(&event);
         }
         let has_ended = matches!(file.outcome, Some(Outcome::Completed | Outcome::TimeLimit | Outcome::Violated));
@@ -84,7 +85,7 @@ impl Workbench {
             outcome: file.outcome,
             checked,
             not_checked,
-            events,
+            events: events.passed(),
             violations,
             vacuous: checker.vacuous().into(),
             undecided,

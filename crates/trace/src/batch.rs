@@ -1,4 +1,4 @@
-//! A compact batch of events: fixed-size rows, with names and strings stored separately.
+//! A batch of events in columns, as a segment stores them.
 
 use std::borrow::Cow;
 
@@ -88,129 +88,160 @@ fn copy(text: &str, to: &mut Cow<'static, str>) {
     }
 }
 
-/// An event without its strings.
-#[derive(Clone, Copy)]
-pub(crate) struct Row {
-    pub(crate) id: EventId,
-    pub(crate) time: Instant,
-    pub(crate) peer: PeerId,
-    pub(crate) other: Option<PeerId>,
-    pub(crate) cause: Option<EventId>,
-    pub(crate) value: u64,
-    pub(crate) goal: u64,
-    pub(crate) bytes: u64,
-    pub(crate) community: u32,
-    pub(crate) name: u32,
-    /// The range of the text in `Batch::text`.
-    pub(crate) text: (u32, u32),
-    /// The range of the body in `Batch::bodies`. It is empty if the body was not recorded.
-    pub(crate) body: (u32, u32),
-    pub(crate) kind: Kind,
-}
+/// Where a text or a body is in its buffer. A batch is closed long before a buffer reaches 4 GiB.
+pub(crate) type Span = (u32, u32);
 
+/// The columns, which all have the same length. A reader fills those that it does not decode with defaults.
 #[derive(Default)]
 pub(crate) struct Batch {
-    pub(crate) rows: Vec<Row>,
+    pub(crate) ids: Vec<u64>,
+    pub(crate) times: Vec<u64>,
+    pub(crate) peers: Vec<u64>,
+    pub(crate) others: Vec<Option<u64>>,
+    pub(crate) causes: Vec<Option<u64>>,
+    pub(crate) values: Vec<u64>,
+    pub(crate) goals: Vec<u64>,
+    pub(crate) sizes: Vec<u64>,
+    pub(crate) kinds: Vec<Kind>,
+    /// The numbers in `names` of each event's community and name.
+    pub(crate) community_numbers: Vec<u32>,
+    pub(crate) name_numbers: Vec<u32>,
+    pub(crate) text_spans: Vec<Span>,
+    /// A span is empty if the body was not recorded.
+    pub(crate) body_spans: Vec<Span>,
     pub(crate) names: Names,
-    pub(crate) text: String,
+    text: String,
+    /// The latest text that is not empty.
+    last_text: Span,
+    /// The total length of the texts, in which a shared one counts for each event.
+    text_length: usize,
     pub(crate) bodies: Vec<u8>,
 }
 
 impl Batch {
     pub(crate) fn push(&mut self, event: &Event) {
-        let (community, name) = (self.names.number(&event.community), self.names.number(&event.name));
-        let (text, body) = (self.keep(&event.text), self.keep_body(&event.body));
-        self.rows.push(Row {
-            id: event.id,
-            time: event.time,
-            peer: event.peer,
-            other: event.other,
-            cause: event.cause,
-            value: event.value,
-            goal: event.goal,
-            bytes: event.bytes,
-            community,
-            name,
-            text,
-            body,
-            kind: event.kind,
-        });
+        self.ids.push(event.id.0);
+        // Times beyond 292 years would overflow the segment's signed column.
+        self.times.push(event.time.as_nanos().min(i64::MAX as u64));
+        self.peers.push(event.peer.0);
+        self.others.push(event.other.map(|other| other.0));
+        self.causes.push(event.cause.map(|cause| cause.0));
+        self.values.push(event.value);
+        self.goals.push(event.goal);
+        self.sizes.push(event.bytes);
+        self.kinds.push(event.kind);
+        self.community_numbers.push(self.names.number(&event.community));
+        self.name_numbers.push(self.names.number(&event.name));
+        self.push_text(&event.text);
+        self.push_body(&event.body);
     }
 
-    /// Appends a text to the batch's string buffer, and returns its byte range.
-    pub(crate) fn keep(&mut self, text: &str) -> (u32, u32) {
-        // `memcpy` is slow for the dangling pointer of an empty text.
+    /// Adds the next event's text. The copies of a message to several peers share theirs.
+    pub(crate) fn push_text(&mut self, text: &str) {
+        // `memcmp` is slow for the dangling pointer of an empty text.
         if text.is_empty() {
-            return (0, 0);
+            return self.text_spans.push((0, 0));
         }
-        let start = self.text.len();
-        self.text.push_str(cut(text));
-        // A batch is closed long before its text reaches 4 GiB.
-        (start as u32, self.text.len() as u32)
+        let text = cut(text);
+        self.text_length += text.len();
+        if text != self.text(self.last_text) {
+            let start = self.text.len();
+            self.text.push_str(text);
+            self.last_text = (start as u32, self.text.len() as u32);
+        }
+        self.text_spans.push(self.last_text);
     }
 
-    /// Stores a body, truncated to `BODY_BYTES_MAX`, and returns its range.
-    pub(crate) fn keep_body(&mut self, body: &[u8]) -> (u32, u32) {
-        if body.is_empty() {
-            return (0, 0);
-        }
+    /// Adds the next event's body, truncated to `BODY_BYTES_MAX`.
+    pub(crate) fn push_body(&mut self, body: &[u8]) {
         let start = self.bodies.len();
-        self.bodies.extend_from_slice(&body[..body.len().min(BODY_BYTES_MAX)]);
-        (start as u32, self.bodies.len() as u32)
-    }
-
-    pub(crate) fn get(&self, index: usize) -> Option<EventRef<'_>> {
-        self.rows.get(index).map(|row| self.event(row))
-    }
-
-    pub(crate) fn iter(&self) -> impl Iterator<Item = EventRef<'_>> {
-        self.rows.iter().map(|row| self.event(row))
+        if !body.is_empty() {
+            self.bodies.extend_from_slice(&body[..body.len().min(BODY_BYTES_MAX)]);
+        }
+        self.body_spans.push((start as u32, self.bodies.len() as u32));
     }
 
     #[inline]
-    pub(crate) fn event(&self, row: &Row) -> EventRef<'_> {
-        let name = self.names.get(row.name);
-        EventRef {
-            id: row.id,
-            time: row.time,
-            peer: row.peer,
-            community: self.names.get(row.community),
-            kind: row.kind,
-            other: row.other,
-            cause: row.cause,
-            name: if row.kind == Kind::Violated { current_name(name) } else { name },
-            value: row.value,
-            goal: row.goal,
-            bytes: row.bytes,
-            text: &self.text[row.text.0 as usize..row.text.1 as usize],
-            body: &self.bodies[row.body.0 as usize..row.body.1 as usize],
-        }
+    pub(crate) fn text(&self, (start, end): Span) -> &str {
+        &self.text[start as usize..end as usize]
+    }
+
+    #[inline]
+    pub(crate) fn get(&self, index: usize) -> Option<EventRef<'_>> {
+        let kind = *self.kinds.get(index)?;
+        let name = self.names.get(self.name_numbers[index]);
+        let (body_start, body_end) = self.body_spans[index];
+        Some(EventRef {
+            id: EventId(self.ids[index]),
+            time: Instant::from_nanos(self.times[index]),
+            peer: PeerId(self.peers[index]),
+            community: self.names.get(self.community_numbers[index]),
+            kind,
+            other: self.others[index].map(PeerId),
+            cause: self.causes[index].map(EventId),
+            name: if kind == Kind::Violated { current_name(name) } else { name },
+            value: self.values[index],
+            goal: self.goals[index],
+            bytes: self.sizes[index],
+            text: self.text(self.text_spans[index]),
+            body: &self.bodies[body_start as usize..body_end as usize],
+        })
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = EventRef<'_>> {
+        (0..self.len()).map_while(|index| self.get(index))
     }
 
     /// Sorts the events by time. The sort is stable.
     pub(crate) fn sort(&mut self) {
-        if !self.rows.is_sorted_by_key(|row| row.time) {
-            self.rows.sort_by_key(|row| row.time);
+        if self.times.is_sorted() {
+            return;
+        }
+        let mut order = Vec::from_iter(0..self.len());
+        order.sort_by_key(|&index| self.times[index]);
+        for column in self.columns() {
+            column.reorder(&order);
         }
     }
 
+    fn columns(&mut self) -> [&mut dyn AnyColumn; 13] {
+        [
+            &mut self.ids,
+            &mut self.times,
+            &mut self.peers,
+            &mut self.others,
+            &mut self.causes,
+            &mut self.values,
+            &mut self.goals,
+            &mut self.sizes,
+            &mut self.kinds,
+            &mut self.community_numbers,
+            &mut self.name_numbers,
+            &mut self.text_spans,
+            &mut self.body_spans,
+        ]
+    }
+
     pub(crate) fn len(&self) -> usize {
-        self.rows.len()
+        self.kinds.len()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.rows.is_empty()
+        self.kinds.is_empty()
     }
 
     /// Returns the total size of names, texts and bodies.
     pub(crate) fn text_bytes(&self) -> usize {
-        self.text.len() + self.bodies.len() + self.names.bytes
+        self.text_length + self.bodies.len() + self.names.bytes
     }
 
     /// Removes the events. The interned names are kept unless their total size exceeds [`NAMES_BYTES_MAX`].
     pub(crate) fn clear_events(&mut self) {
-        self.rows.clear();
+        for column in self.columns() {
+            column.clear();
+        }
         self.text.clear();
+        (self.last_text, self.text_length) = ((0, 0), 0);
         self.bodies.clear();
         if self.names.bytes > NAMES_BYTES_MAX {
             self.names.clear();
@@ -219,10 +250,26 @@ impl Batch {
 
     /// Empties the batch and keeps its allocations.
     pub(crate) fn clear(&mut self) {
-        self.rows.clear();
+        self.clear_events();
         self.names.clear();
-        self.text.clear();
-        self.bodies.clear();
+    }
+}
+
+/// What a batch does to its columns of all types alike.
+trait AnyColumn {
+    fn clear(&mut self);
+
+    /// Puts the value at `order[i]` in place `i`.
+    fn reorder(&mut self, order: &[usize]);
+}
+
+impl<T: Copy> AnyColumn for Vec<T> {
+    fn clear(&mut self) {
+        Vec::clear(self);
+    }
+
+    fn reorder(&mut self, order: &[usize]) {
+        *self = order.iter().map(|&index| self[index]).collect();
     }
 }
 

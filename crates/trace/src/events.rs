@@ -112,7 +112,20 @@ impl Events {
     }
 
     /// Returns the index of the cursor that has the next event, for [`Events::pick`].
+    #[inline]
     pub(crate) fn earliest(&mut self) -> Option<Result<usize, ReadError>> {
+        // Nearly always one segment is open, and the next begins later.
+        if let ([only], None) = (&self.open[..], &self.error)
+            && let Some(time) = only.time()
+            && self.segments.get(self.waiting).is_none_or(|next| time < next.info.first)
+        {
+            return Some(Ok(0));
+        }
+        self.merge()
+    }
+
+    /// Opens and refills the cursors as needed, and then returns the one that has the next event.
+    fn merge(&mut self) -> Option<Result<usize, ReadError>> {
         if let Some(error) = self.error.take() {
             return Some(Err(error));
         }
@@ -143,6 +156,7 @@ impl Events {
     }
 
     /// Takes the event that [`Events::earliest`] found, without copying its strings.
+    #[inline]
     pub(crate) fn pick(&mut self, index: usize) -> Option<EventRef<'_>> {
         self.count += 1;
         self.open.get_mut(index)?.take()
@@ -203,9 +217,10 @@ impl Cursor {
     }
 
     fn time(&self) -> Option<Instant> {
-        self.batch.get(self.next).map(|event| event.time)
+        self.batch.times.get(self.next).copied().map(Instant::from_nanos)
     }
 
+    #[inline]
     fn take(&mut self) -> Option<EventRef<'_>> {
         self.next += 1;
         self.batch.get(self.next - 1)

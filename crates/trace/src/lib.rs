@@ -5,6 +5,7 @@
 //!   run.json                 a RunFile
 //!   events-00000.parquet     the events, in segments that are complete files
 //!   explanation.json         the steps that led to a failure, if a simulation failed
+//!   summary.json             the totals of a finished simulation
 //!   report.html              one self-contained page to share
 //! ```
 //!

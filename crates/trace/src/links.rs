@@ -2,14 +2,14 @@
 
 use rumormill_core::PeerId;
 use rumormill_core::trace::Kind;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::batch::{EventRef, Row};
+use crate::batch::EventRef;
 use crate::hash::FastMap;
 use crate::peer_table::PeerTable;
 
 /// The message counts from one peer to another.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Link {
     /// The sender's number.
@@ -34,22 +34,27 @@ impl Link {
     }
 }
 
+/// The most links of one sender that are found by their position alone.
+const ADJACENT_MAX: usize = 16;
+
 /// Counts messages by link, for a bounded number of links.
+///
+/// In a large run, a lookup in a hash table misses the processor's cache twice. But a peer usually begins by sending to
+/// all its neighbors at once, so its links follow each other, and need no entry in that table.
 pub(crate) struct Links {
-    links: Vec<Link>,
-    /// Where each link is, by its sender and its receiver.
+    pub(crate) links: Vec<Link>,
+    /// Where each sender's first link is.
+    firsts: PeerTable<Option<u32>>,
+    /// Where each link is that does not follow its sender's first one, by its sender and its receiver.
     places: FastMap<(PeerId, PeerId), u32>,
     links_max: usize,
-    /// Whether each peer is the sender on any tracked link. In a very large run most are not, so checking this first
-    /// saves a lookup in `places`.
-    senders: PeerTable<bool>,
     /// The number of messages sent on links that are not tracked because the limit was reached.
     pub(crate) uncounted: u64,
 }
 
 impl Links {
     pub(crate) fn new(links_max: usize) -> Self {
-        Self { links: Vec::new(), places: FastMap::default(), links_max, senders: PeerTable::default(), uncounted: 0 }
+        Self { links: Vec::new(), firsts: PeerTable::default(), places: FastMap::default(), links_max, uncounted: 0 }
     }
 
     pub(crate) fn add(&mut self, event: &EventRef<'_>) {
@@ -69,29 +74,43 @@ impl Links {
     }
 
     fn counts_of(&mut self, from: PeerId, to: PeerId) -> Option<&mut Link> {
-        let next = self.links.len();
-        let place = if next < self.links_max {
-            *self.senders.entry(from) = true;
-            *self.places.entry((from, to)).or_insert(next as u32)
-        } else {
-            self.place_of(from, to)?
-        };
-        if place as usize == next {
-            self.links.push(Link { from: from.0, to: to.0, ..Link::default() });
-        }
-        self.links.get_mut(place as usize)
+        let place = self.place_of(from, to).or_else(|| self.insert(from, to))?;
+        Some(&mut self.links[place])
     }
 
-    fn place_of(&self, from: PeerId, to: PeerId) -> Option<u32> {
-        self.senders.get(from).filter(|is_sender| **is_sender).and_then(|_| self.places.get(&(from, to)).copied())
+    /// Returns a sender's links that follow each other from the place `first` on.
+    fn adjacent(&self, from: PeerId, first: usize) -> impl Iterator<Item = &Link> {
+        self.links[first..].iter().take(ADJACENT_MAX).take_while(move |link| link.from == from.0)
+    }
+
+    fn place_of(&self, from: PeerId, to: PeerId) -> Option<usize> {
+        let first = (*self.firsts.get(from)?)? as usize;
+        match self.adjacent(from, first).position(|link| link.to == to.0) {
+            Some(offset) => Some(first + offset),
+            None => self.places.get(&(from, to)).map(|&place| place as usize),
+        }
+    }
+
+    /// Adds a link, and returns its place, unless the limit is reached.
+    fn insert(&mut self, from: PeerId, to: PeerId) -> Option<usize> {
+        let place = self.links.len();
+        if place == self.links_max {
+            return None;
+        }
+        self.links.push(Link { from: from.0, to: to.0, ..Link::default() });
+        let first = *self.firsts.entry(from).get_or_insert(place as u32) as usize;
+        if first + self.adjacent(from, first).count() <= place {
+            self.places.insert((from, to), place as u32);
+        }
+        Some(place)
     }
 
     /// See [`PeerTable::touch`].
-    pub(crate) fn touch(&self, row: &Row) {
-        match row.other {
-            Some(sender) if row.kind == Kind::Delivered => self.senders.touch(sender),
-            Some(_) => self.senders.touch(row.peer),
-            None => {}
+    pub(crate) fn touch(&self, event: &EventRef<'_>) {
+        if let Some((from, _)) = event.link()
+            && let Some(&Some(first)) = self.firsts.get(from)
+        {
+            std::hint::black_box(self.links[first as usize].to);
         }
     }
 
@@ -116,5 +135,29 @@ impl Links {
         }
         links.sort_unstable_by_key(rank);
         links.into_iter().copied().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn each_link_has_one_place(bursts in prop::collection::vec((1..5_u64, 0..40_u64, 1..30_u64), 0..12)) {
+            let (mut links, mut expected) = (Links::new(usize::MAX), BTreeMap::new());
+            for (from, first, count) in bursts {
+                for to in first..first + count {
+                    links.counts_of(PeerId(from), PeerId(to)).unwrap().sent += 1;
+                    *expected.entry((from, to)).or_insert(0) += 1;
+                }
+            }
+            let found = links.in_order().into_iter().map(|link| ((link.from, link.to), link.sent));
+            prop_assert_eq!(Vec::from_iter(found), Vec::from_iter(expected));
+        }
     }
 }

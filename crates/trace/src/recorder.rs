@@ -201,7 +201,12 @@ impl Recorder {
         // The report is written first, so that a run marked as ended has one.
         let has_passed = file.violations.is_empty() && file.outcome == Some(Outcome::Completed);
         let run = if has_passed { None } else { Run::at(&self.folder).ok() };
-        let report = page(&file, &mut aggregates, &[], run.as_ref());
+        let summary = aggregates.tally.summary();
+        // The segments of real processes overlap, so only a scan has their events in order.
+        if file.mode == Mode::Sim {
+            summary.save(&self.folder);
+        }
+        let report = page(&file, &mut aggregates, summary, run.as_ref());
         let written = write_file(self.folder.join("report.html"), report.as_bytes());
         let written = written.and(write_run_file(&self.folder, &file));
         match error {

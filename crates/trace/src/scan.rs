@@ -18,6 +18,7 @@ impl Scan {
         Self { events: run.events(), count: 0, notes: notes.collect() }
     }
 
+    #[inline]
     pub(crate) fn next(&mut self) -> Option<EventRef<'_>> {
         loop {
             match self.events.earliest()? {

@@ -1,9 +1,16 @@
 //! String escaping for the export formats.
 
+use core::fmt::NumBuffer;
 use std::fmt::{self, Display, Write};
+use std::io;
 
 pub(super) use rumormill_core::escape::mermaid;
 pub(crate) use rumormill_core::escape::{csv, xml};
+
+/// Writes a number in decimal. `write!` would take most of the time of an export.
+pub(super) fn write_number(out: &mut impl io::Write, number: u64) -> io::Result<()> {
+    out.write_all(number.format_into(&mut NumBuffer::new()).as_bytes())
+}
 
 /// Returns a quoted JSON string.
 pub(super) fn json(text: &str) -> String {

@@ -10,7 +10,7 @@ use super::latency::InFlight;
 use super::peers::{PEERS_MAX, Peers};
 use super::targets::{Moved, Target};
 use super::tracks::{Fold, TrackId, Tracks};
-use crate::batch::{EventRef, Row};
+use crate::batch::EventRef;
 
 /// Maximum number of distinct names in each category: progress targets, indications, drop reasons and gauges.
 const NAMES_MAX: usize = 64;
@@ -129,13 +129,13 @@ impl Meter {
     }
 
     /// See [`PeerTable::touch`](crate::peer_table::PeerTable::touch).
-    pub(crate) fn touch(&self, row: &Row) {
-        match row.kind {
-            Kind::Sent => self.messages_in_flight.touch(row.id),
-            Kind::Delivered => self.messages_in_flight.touch(row.cause.unwrap_or_default()),
+    pub(crate) fn touch(&self, event: &EventRef<'_>) {
+        match event.kind {
+            Kind::Sent => self.messages_in_flight.touch(event.id),
+            Kind::Delivered => self.messages_in_flight.touch(event.cause.unwrap_or_default()),
             Kind::Progress => {
-                self.peers.touch(row.peer);
-                self.targets.iter().take(2).for_each(|target| target.touch(row.peer));
+                self.peers.touch(event.peer);
+                self.targets.iter().take(2).for_each(|target| target.touch(event.peer));
             }
             _ => {}
         }

@@ -45,7 +45,7 @@ impl Segment {
         let Ok(mut reader) = SegmentReader::open(&self.path, Projection::IDS) else { return ids };
         let mut batch = Batch::default();
         while reader.read(&mut batch).is_ok() && !batch.is_empty() {
-            ids.extend(batch.rows.iter().map(|row| row.id));
+            ids.extend(batch.ids.iter().copied().map(EventId));
         }
         ids
     }

@@ -44,7 +44,7 @@ impl<'a> Backwards<'a> {
         let Ok(mut reader) = SegmentReader::open(&segment.path, Projection::CAUSES) else { return };
         let (mut batch, mut row) = (Batch::default(), 0);
         while reader.read(&mut batch).is_ok() && !batch.is_empty() {
-            for event in &batch.rows {
+            for event in batch.iter() {
                 if event.time <= self.until {
                     let step =
                         Step { time: event.time, location: (segment_index, row), id: event.id, cause: event.cause };

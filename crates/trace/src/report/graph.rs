@@ -38,7 +38,7 @@ pub(super) fn draw(links: &[Link], peers: u64, names: &Names) -> String {
 /// Draws the peers in order on a circle. A link's opacity grows with the square root of its message count.
 fn circle(mut links: Vec<&Link>, peers: u64, names: &Names) -> (String, String) {
     let all = links.len();
-    links.sort_by_key(|link| std::cmp::Reverse(link.messages()));
+    links.sort_by_key(|link| (std::cmp::Reverse(link.messages()), link.from, link.to));
     links.truncate(LINKS_MAX);
     let position = |peer: u64| {
         let (sin, cos) = (TAU * (peer - 1) as f64 / peers as f64).sin_cos();

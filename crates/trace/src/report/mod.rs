@@ -34,6 +34,9 @@ const LONG: usize = 40;
 /// Number of time buckets in the plots.
 const COLUMNS: usize = 120;
 
+/// The number of events whose table entries are prefetched together.
+const PREFETCHED: usize = 128;
+
 /// Renders a self-contained HTML report. The recorder writes one when a run ends, so this is for interrupted runs.
 #[must_use]
 pub fn report(run: &Run) -> String {
@@ -41,7 +44,9 @@ pub fn report(run: &Run) -> String {
     while let Some(event) = scan.next() {
         aggregates.add(&event);
     }
-    page(run.file(), &mut aggregates, &scan.notes, Some(run))
+    let mut summary = aggregates.tally.summary();
+    summary.notes.splice(0..0, scan.notes);
+    page(run.file(), &mut aggregates, summary, Some(run))
 }
 
 /// The streaming aggregates from which a report is rendered.
@@ -63,20 +68,24 @@ impl Aggregates {
 
     /// Like calling [`Aggregates::add`] for each event, but faster when the per-peer state exceeds the CPU cache.
     pub(crate) fn add_all(&mut self, batch: &Batch) {
-        for rows in batch.rows.chunks(128) {
-            for row in rows {
-                self.tally.touch(row);
-                self.meter.touch(row);
+        let mut rest = batch.iter();
+        let mut events = Vec::new();
+        for _ in 0..batch.len().div_ceil(PREFETCHED) {
+            events.clear();
+            events.extend(rest.by_ref().take(PREFETCHED));
+            for event in &events {
+                self.tally.touch(event);
+                self.meter.touch(event);
             }
-            rows.iter().for_each(|row| self.add(&batch.event(row)));
+            for event in &events {
+                self.add(event);
+            }
         }
     }
 }
 
 /// Renders the report. `run` provides the events for the violation diagrams.
-pub(crate) fn page(file: &RunFile, aggregates: &mut Aggregates, damage: &[String], run: Option<&Run>) -> String {
-    let mut summary = aggregates.tally.summary();
-    summary.notes.splice(0..0, damage.iter().cloned());
+pub(crate) fn page(file: &RunFile, aggregates: &mut Aggregates, summary: Summary, run: Option<&Run>) -> String {
     let metrics = aggregates.meter.metrics(COLUMNS, None);
     let violations = failure::sections(file, run, &aggregates.names);
     Page { file, summary, metrics, links: aggregates.tally.links(), violations, names: &aggregates.names }.to_string()
@@ -86,7 +95,7 @@ struct Page<'a> {
     file: &'a RunFile,
     summary: Summary,
     metrics: Metrics,
-    links: Vec<Link>,
+    links: &'a [Link],
     violations: String,
     names: &'a Names,
 }
@@ -223,7 +232,7 @@ impl Page<'_> {
 
     fn links(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "<div class=\"columns\">")?;
-        f.write_str(&graph::draw(&self.links, u64::from(self.file.peers), self.names))?;
+        f.write_str(&graph::draw(self.links, u64::from(self.file.peers), self.names))?;
         let rows = self.summary.top_links.iter().map(|link| {
             [
                 format!("{} to {}", self.who(link.from), self.who(link.to)),
@@ -357,7 +366,7 @@ mod tests {
         for (mode, lost) in [(Mode::Sim, "0"), (Mode::Processes, "unknown")] {
             let mut file = RunFile { mode, ..RunFile::default() };
             file.messages.sent = 3;
-            let html = page(&file, &mut Aggregates::default(), &[], None);
+            let html = page(&file, &mut Aggregates::default(), Tally::default().summary(), None);
             assert!(html.contains(&format!("<dt>Messages lost</dt><dd>{lost}</dd>")), "{html}");
         }
     }

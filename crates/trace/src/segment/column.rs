@@ -40,10 +40,10 @@ impl<V: Values> Column<V> {
     }
 
     /// Advances to the next row, and returns the index of its value in the page unless it is null.
+    #[inline]
     fn advance(&mut self) -> Result<Option<usize>, String> {
         while self.next_row == self.rows {
-            let page = self.pages.next()?.ok_or("a column is shorter than the others")?;
-            self.take(page).ok_or("the values of a page are damaged")?;
+            self.turn_page()?;
         }
         self.next_row += 1;
         if let Some(levels) = &self.levels
@@ -63,8 +63,7 @@ impl<V: Values> Column<V> {
                 if rows == 0 {
                     break;
                 }
-                let page = self.pages.next()?.ok_or("a column is shorter than the others")?;
-                self.take(page).ok_or("the values of a page are damaged")?;
+                self.turn_page()?;
                 continue;
             }
             let step = rows.min(self.rows - self.next_row);
@@ -77,6 +76,12 @@ impl<V: Values> Column<V> {
             rows -= step;
         }
         Ok(())
+    }
+
+    #[cold]
+    fn turn_page(&mut self) -> Result<(), String> {
+        let page = self.pages.next()?.ok_or("a column is shorter than the others")?;
+        Ok(self.take(page).ok_or("the values of a page are damaged")?)
     }
 
     fn take(&mut self, page: Page) -> Option<()> {
@@ -119,20 +124,43 @@ impl Values for Numbers {
             Encoding::Delta => decode::delta(&mut reader, count, &mut self.values),
             Encoding::Dictionary => {
                 let indices = indices(&mut reader, count)?;
-                self.values.reserve(count);
-                indices.into_iter().try_for_each(|index| {
-                    self.values.push(*self.dictionary.get(index as usize)?);
-                    Some(())
-                })
+                if indices.iter().max().is_some_and(|&index| index as usize >= self.dictionary.len()) {
+                    return None;
+                }
+                self.values.extend(indices.iter().map(|&index| self.dictionary[index as usize]));
+                Some(())
             }
         }
     }
 }
 
 impl Column<Numbers> {
-    /// Returns the next row's number, or `None` if it is null.
-    pub(super) fn number(&mut self) -> Result<Option<u64>, String> {
-        Ok(self.advance()?.map(|position| self.values.values[position]))
+    /// Appends the next `count` rows to `out`. `convert` gets `None` for a null.
+    pub(super) fn read<T>(
+        &mut self,
+        count: usize,
+        out: &mut Vec<T>,
+        convert: impl Fn(Option<u64>) -> T,
+    ) -> Result<(), String> {
+        let end = out.len() + count;
+        while out.len() < end {
+            if self.next_row == self.rows {
+                self.turn_page()?;
+            }
+            let rows = self.next_row..self.rows.min(self.next_row + end - out.len());
+            self.next_row = rows.end;
+            let mut numbers = self.values.values[self.next_value..].iter().copied();
+            match &self.levels {
+                None => out.extend(numbers.by_ref().take(rows.len()).map(|number| convert(Some(number)))),
+                Some(levels) => {
+                    out.extend(
+                        levels[rows].iter().map(|&level| convert(if level == 0 { None } else { numbers.next() })),
+                    );
+                }
+            }
+            self.next_value = self.values.values.len() - numbers.len();
+        }
+        Ok(())
     }
 }
 
@@ -179,10 +207,15 @@ impl Values for Texts {
 }
 
 impl Texts {
+    #[inline]
     fn text(&self, position: usize) -> Result<&str, String> {
-        std::str::from_utf8(self.bytes(position)).map_err(|_| "a string is not UTF-8".into())
+        match self.bytes(position) {
+            [] => Ok(""),
+            bytes => std::str::from_utf8(bytes).map_err(|_| "a string is not UTF-8".into()),
+        }
     }
 
+    #[inline]
     fn bytes(&self, position: usize) -> &[u8] {
         let ((start, end), bytes) = if self.is_in_dictionary {
             (self.dictionary_ranges[self.indices[position] as usize], &self.dictionary)
@@ -195,6 +228,7 @@ impl Texts {
 
 impl Column<Texts> {
     /// Returns the next row's text, or an empty string for a null.
+    #[inline]
     pub(super) fn text(&mut self) -> Result<&str, String> {
         let Some(position) = self.advance()? else { return Ok("") };
         self.values.text(position)
@@ -206,6 +240,7 @@ impl Column<Texts> {
     }
 
     /// Maps the next row's text to an integer with `code_of`, caching results for dictionary entries per `epoch`.
+    #[inline]
     pub(super) fn code(
         &mut self,
         epoch: u64,

@@ -37,8 +37,15 @@ pub(super) fn hybrid(reader: &mut Thrift<'_>, width: u32, count: usize, values: 
             values.extend(std::iter::repeat_n(value, length.min(left)));
         } else {
             let bytes = reader.take(length.checked_mul(width as usize)?)?;
-            let packed = Bits::new(bytes, width);
-            values.extend(packed.take(length.checked_mul(8)?.min(left)).map(|value| value as u32));
+            let taken = length.checked_mul(8)?.min(left);
+            // Our own dictionary indices have these widths.
+            match width {
+                8 => values.extend(bytes[..taken].iter().map(|&byte| u32::from(byte))),
+                16 => {
+                    values.extend(bytes.as_chunks().0[..taken].iter().map(|&pair| u32::from(u16::from_le_bytes(pair))))
+                }
+                _ => values.extend(Bits::new(bytes, width).take(taken).map(|value| value as u32)),
+            }
         }
     }
     Some(())

@@ -1,14 +1,14 @@
-//! Assembles the rows of a segment by reading its columns in lockstep.
+//! Reads the columns of a row group into a batch, a few thousand rows at a time.
 
 use bytes::Bytes;
 use parquet::file::metadata::RowGroupMetaData;
+use rumormill_core::Instant;
 use rumormill_core::trace::{EventId, Kind};
-use rumormill_core::{Instant, PeerId};
 
 use super::column::{Column, Numbers, Texts, Values};
 use super::read::ColumnIndices;
 use super::{COLUMNS, Projection};
-use crate::batch::{Batch, Names, Row};
+use crate::batch::{Batch, Names};
 
 /// Maximum number of events that are decoded at once.
 const STEP: usize = 4096;
@@ -91,58 +91,91 @@ impl Group {
     /// Counts the remaining rows whose time is before `moment`.
     pub(super) fn rows_before(mut self, moment: Instant) -> Result<usize, String> {
         let mut rows = 0;
-        while rows < self.rows_left && number(&mut self.time)?.unwrap_or(0) < moment.as_nanos() {
-            rows += 1;
+        let mut times = Vec::new();
+        while rows < self.rows_left {
+            times.clear();
+            read_numbers(&mut self.time, STEP.min(self.rows_left - rows), &mut times)?;
+            match times.iter().position(|&time| time >= moment.as_nanos()) {
+                Some(earlier) => return Ok(rows + earlier),
+                None => rows += times.len(),
+            }
         }
         Ok(rows)
     }
 
-    /// Appends up to `rows_max` rows to the batch, and returns how many it appended.
+    /// Reads up to `rows_max` rows into an empty batch, and returns how many it has read.
     pub(super) fn read(&mut self, batch: &mut Batch, rows_max: usize) -> Result<usize, String> {
-        let rows_max = rows_max.min(self.rows_left).min(STEP);
-        let mut count = 0;
-        // Limit the text size as well as the row count, because a few rows can hold a lot of text.
-        while count < rows_max && batch.text_bytes() < TEXT_BYTES_STEP {
-            let row = self.row(batch)?;
-            batch.rows.push(row);
-            count += 1;
+        let count = self.read_strings(batch, rows_max.min(self.rows_left).min(STEP))?;
+        read_numbers(&mut self.id, count, &mut batch.ids)?;
+        read_numbers(&mut self.time, count, &mut batch.times)?;
+        read_numbers(&mut self.value, count, &mut batch.values)?;
+        read_numbers(&mut self.goal, count, &mut batch.goals)?;
+        read_numbers(&mut self.bytes, count, &mut batch.sizes)?;
+        for (column, values) in [(&mut self.other, &mut batch.others), (&mut self.cause, &mut batch.causes)] {
+            if let Some(column) = column {
+                column.read(count, values, |number| number)?;
+            }
+            values.resize(count, None);
         }
+        if self.peer.is_some() {
+            read_numbers(&mut self.peer, count, &mut batch.peers)?;
+        } else {
+            batch.peers.extend(batch.ids.iter().map(|&id| u64::from(EventId(id).peerid())));
+        }
+        if let Some(column) = &mut self.kind {
+            for _ in 0..count {
+                batch.kinds.push(kind(column)?);
+            }
+        }
+        batch.kinds.resize(count, Kind::Note);
         self.rows_left -= count;
         Ok(count)
     }
 
-    fn row(&mut self, batch: &mut Batch) -> Result<Row, String> {
-        let id = EventId(number(&mut self.id)?.unwrap_or(0));
-        Ok(Row {
-            id,
-            time: Instant::from_nanos(number(&mut self.time)?.unwrap_or(0)),
-            peer: number(&mut self.peer)?.map_or(PeerId(id.peerid().into()), PeerId),
-            other: number(&mut self.other)?.map(PeerId),
-            cause: number(&mut self.cause)?.map(EventId),
-            value: number(&mut self.value)?.unwrap_or(0),
-            goal: number(&mut self.goal)?.unwrap_or(0),
-            bytes: number(&mut self.bytes)?.unwrap_or(0),
-            community: name(&mut self.community, batch)?,
-            name: name(&mut self.name, batch)?,
-            kind: self.kind.as_mut().map_or(Ok(Kind::Note), kind)?,
-            text: batch.keep(self.text.as_mut().map_or(Ok(""), Column::text)?),
-            body: batch.keep_body(self.body.as_mut().map_or(Ok(&[][..]), Column::bytes)?),
-        })
+    /// Reads the names, texts and bodies of up to `rows_max` rows, and returns of how many. A few rows can hold a lot of
+    /// text, so it stops early when they do.
+    fn read_strings(&mut self, batch: &mut Batch, rows_max: usize) -> Result<usize, String> {
+        let has_strings = [&self.community, &self.name, &self.text, &self.body].into_iter().any(Option::is_some);
+        let mut count = if has_strings { 0 } else { rows_max };
+        while count < rows_max && batch.text_bytes() < TEXT_BYTES_STEP {
+            if let Some(column) = &mut self.community {
+                batch.community_numbers.push(name(column, &mut batch.names)?);
+            }
+            if let Some(column) = &mut self.name {
+                batch.name_numbers.push(name(column, &mut batch.names)?);
+            }
+            if let Some(column) = &mut self.text {
+                batch.push_text(column.text()?);
+            }
+            if let Some(column) = &mut self.body {
+                batch.push_body(column.bytes()?);
+            }
+            count += 1;
+        }
+        batch.community_numbers.resize(count, Names::NONE);
+        batch.name_numbers.resize(count, Names::NONE);
+        batch.text_spans.resize(count, (0, 0));
+        batch.body_spans.resize(count, (0, 0));
+        Ok(count)
     }
 }
 
-/// Returns the next row's number, or `None` if it is null or the column is not needed.
-fn number(column: &mut Option<Column<Numbers>>) -> Result<Option<u64>, String> {
-    column.as_mut().map_or(Ok(None), Column::number)
+/// Fills empty `values` with the next `count` numbers. One is 0 if it is null, or if the column is not needed.
+fn read_numbers(column: &mut Option<Column<Numbers>>, count: usize, values: &mut Vec<u64>) -> Result<(), String> {
+    if let Some(column) = column {
+        column.read(count, values, Option::unwrap_or_default)?;
+    }
+    values.resize(count, 0);
+    Ok(())
 }
 
-/// Interns the next row's event name in the batch's name table, and returns its index there.
-fn name(column: &mut Option<Column<Texts>>, batch: &mut Batch) -> Result<u32, String> {
-    let Some(column) = column else { return Ok(Names::NONE) };
-    let epoch = batch.names.epoch();
-    column.code(epoch, |name| Ok(batch.names.number_of(name)))
+/// Interns the next row's name, and returns its number.
+#[inline]
+fn name(column: &mut Column<Texts>, names: &mut Names) -> Result<u32, String> {
+    column.code(names.epoch(), |name| Ok(names.number_of(name)))
 }
 
+#[inline]
 fn kind(column: &mut Column<Texts>) -> Result<Kind, String> {
     let position = column.code(0, |name| {
         let position = Kind::ALL.iter().position(|kind| kind.name() == name);

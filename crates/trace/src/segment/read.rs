@@ -144,7 +144,7 @@ impl SegmentReader {
         batch.clear_events();
         while batch.is_empty() {
             if let Some(group) = &mut self.group
-                && group.read(batch, events_max)? > 0
+                && group.read(batch, events_max).inspect_err(|_| batch.clear_events())? > 0
             {
                 break;
             }

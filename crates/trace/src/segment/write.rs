@@ -16,7 +16,7 @@ use rumormill_core::trace::Kind;
 
 use super::dictionary::Dictionary;
 use super::{SCHEMA, SCHEMA_WITH_BODY};
-use crate::batch::{Batch, Row};
+use crate::batch::{Batch, Span};
 
 /// Number of values written to a column at once: enough to amortize the call, and few enough to stay in the cache.
 const STEP: usize = 4096;
@@ -73,113 +73,110 @@ fn write_columns(
     with_bodies: bool,
 ) -> Result<(), ParquetError> {
     let names: Vec<&str> = batch.names.all().iter().map(|name| &**name).collect();
-    let mut columns = Columns { group, rows: &batch.rows };
-    columns.numbers(|row| row.id.0)?;
-    // Times beyond 292 years would overflow the signed column, so they are clamped.
-    columns.numbers(|row| row.time.as_nanos().min(i64::MAX as u64))?;
-    columns.numbers(|row| row.peer.0)?;
-    columns.names("community", &names, |row| row.community)?;
-    columns.names("kind", &Kind::ALL.map(Kind::name), |row| row.kind as u32)?;
-    columns.optional(|row| row.other.map(|other| other.0))?;
-    columns.optional(|row| row.cause.map(|cause| cause.0))?;
-    columns.names("name", &names, |row| row.name)?;
-    columns.counts("value", |row| row.value)?;
-    columns.counts("goal", |row| row.goal)?;
-    columns.counts("bytes", |row| row.bytes)?;
-    columns.texts("text", |row| &batch.text[row.text.0 as usize..row.text.1 as usize])?;
+    let mut columns = Columns { group };
+    columns.numbers(&batch.ids)?;
+    columns.numbers(&batch.times)?;
+    columns.numbers(&batch.peers)?;
+    columns.names("community", &names, batch.community_numbers.iter().copied())?;
+    columns.names("kind", &Kind::ALL.map(Kind::name), batch.kinds.iter().map(|&kind| kind as u32))?;
+    columns.optional(&batch.others)?;
+    columns.optional(&batch.causes)?;
+    columns.names("name", &names, batch.name_numbers.iter().copied())?;
+    columns.counts("value", &batch.values)?;
+    columns.counts("goal", &batch.goals)?;
+    columns.counts("bytes", &batch.sizes)?;
+    columns.texts("text", batch)?;
     if with_bodies {
-        let bodies = Bytes::copy_from_slice(&batch.bodies);
-        columns
-            .bodies(|row| (row.body.0 < row.body.1).then(|| bodies.slice(row.body.0 as usize..row.body.1 as usize)))?;
+        columns.bodies(&Bytes::copy_from_slice(&batch.bodies), &batch.body_spans)?;
     }
     columns.group.close()?;
     Ok(())
 }
 
-struct Columns<'a, 'g, 'f> {
+/// Writes the next column of a row group with each call.
+struct Columns<'g, 'f> {
     group: SerializedRowGroupWriter<'g, &'f mut File>,
-    rows: &'a [Row],
 }
 
-impl<'a> Columns<'a, '_, '_> {
-    fn numbers(&mut self, value: impl Fn(&Row) -> u64) -> Result<(), ParquetError> {
+impl Columns<'_, '_> {
+    fn numbers(&mut self, values: &[u64]) -> Result<(), ParquetError> {
         let mut column = self.group.next_column()?.ok_or_else(none_left)?;
-        let mut values = Vec::with_capacity(STEP);
-        for rows in self.rows.chunks(STEP) {
-            values.clear();
-            values.extend(rows.iter().map(|row| value(row) as i64));
-            column.typed::<Int64Type>().write_batch(&values, None, None)?;
-        }
+        column.typed::<Int64Type>().write_batch(bytemuck::cast_slice(values), None, None)?;
         column.close()
     }
 
-    fn optional(&mut self, value: impl Fn(&Row) -> Option<u64>) -> Result<(), ParquetError> {
+    fn optional(&mut self, values: &[Option<u64>]) -> Result<(), ParquetError> {
         let mut column = self.group.next_column()?.ok_or_else(none_left)?;
-        let (mut values, mut levels) = (Vec::with_capacity(STEP), Vec::with_capacity(STEP));
-        for rows in self.rows.chunks(STEP) {
-            values.clear();
-            values.extend(rows.iter().filter_map(|row| Some(value(row)? as i64)));
+        let (mut present, mut levels) = (Vec::with_capacity(STEP), Vec::with_capacity(STEP));
+        for values in values.chunks(STEP) {
+            present.clear();
+            present.extend(values.iter().flatten().map(|&value| value as i64));
             levels.clear();
-            levels.extend(rows.iter().map(|row| i16::from(value(row).is_some())));
-            column.typed::<Int64Type>().write_batch(&values, Some(&levels), None)?;
+            levels.extend(values.iter().map(|value| i16::from(value.is_some())));
+            column.typed::<Int64Type>().write_batch(&present, Some(&levels), None)?;
         }
         column.close()
     }
 
-    fn bodies(&mut self, value: impl Fn(&Row) -> Option<Bytes>) -> Result<(), ParquetError> {
+    fn bodies(&mut self, bodies: &Bytes, spans: &[Span]) -> Result<(), ParquetError> {
         let mut column = self.group.next_column()?.ok_or_else(none_left)?;
-        for rows in self.rows.chunks(STEP) {
-            let values: Vec<ByteArray> = rows.iter().filter_map(|row| value(row).map(Into::into)).collect();
-            let levels: Vec<i16> = rows.iter().map(|row| i16::from(row.body.0 < row.body.1)).collect();
-            column.typed::<ByteArrayType>().write_batch(&values, Some(&levels), None)?;
+        for spans in spans.chunks(STEP) {
+            let (mut present, mut levels) = (Vec::<ByteArray>::new(), Vec::new());
+            for &(start, end) in spans {
+                levels.push(i16::from(start < end));
+                if start < end {
+                    present.push(bodies.slice(start as usize..end as usize).into());
+                }
+            }
+            column.typed::<ByteArrayType>().write_batch(&present, Some(&levels), None)?;
         }
         column.close()
     }
 
     /// Writes a text column, given each row's index into `names`.
-    fn names(&mut self, column: &str, names: &[&str], number: impl Fn(&Row) -> u32) -> Result<(), ParquetError> {
+    fn names(&mut self, column: &str, names: &[&str], numbers: impl Iterator<Item = u32>) -> Result<(), ParquetError> {
         let mut dictionary = Dictionary::default();
         if !names.iter().all(|name| dictionary.add_text(name).is_some()) {
-            return self.plain_texts(|row| names[number(row) as usize]);
+            return self.plain_texts(&Vec::from_iter(numbers.map(|number| names[number as usize])));
         }
-        self.append(column, &dictionary, &self.rows.iter().map(|row| number(row) as u16).collect::<Vec<_>>())
+        self.append(column, &dictionary, &Vec::from_iter(numbers.map(|number| number as u16)))
     }
 
     /// Writes a low-cardinality integer column.
-    fn counts(&mut self, column: &str, value: impl Fn(&Row) -> u64) -> Result<(), ParquetError> {
+    fn counts(&mut self, column: &str, values: &[u64]) -> Result<(), ParquetError> {
         let mut dictionary = Dictionary::default();
-        (0..SMALL).for_each(|small: u64| _ = dictionary.add(&small.to_le_bytes()));
-        let mut known = ahash::AHashMap::new();
-        let index = |row| match value(row) {
-            small @ 0..SMALL => Some(small as u16),
-            large => *known.entry(large).or_insert_with(|| dictionary.add(&large.to_le_bytes())),
-        };
-        match self.indices(index) {
-            Some(indices) => self.append(column, &dictionary, &indices),
-            None => self.numbers(value),
+        for small in 0..SMALL {
+            dictionary.add(&small.to_le_bytes());
         }
+        let mut known = ahash::AHashMap::new();
+        let mut indices = Vec::with_capacity(values.len());
+        for &value in values {
+            let index = match value {
+                0..SMALL => Some(value as u16),
+                _ => *known.entry(value).or_insert_with(|| dictionary.add(&value.to_le_bytes())),
+            };
+            let Some(index) = index else { return self.numbers(values) };
+            indices.push(index);
+        }
+        self.append(column, &dictionary, &indices)
     }
 
-    fn texts<'t>(&mut self, column: &str, value: impl Fn(&Row) -> &'t str) -> Result<(), ParquetError> {
+    fn texts(&mut self, column: &str, batch: &Batch) -> Result<(), ParquetError> {
         let (mut dictionary, mut known) = (Dictionary::default(), ahash::AHashMap::new());
         let empty = dictionary.add_text("");
-        let index = |row| {
-            let text = value(row);
-            // Comparing it with "" would call `memcmp`, which is slow for the dangling pointer of an empty text.
-            if text.is_empty() { empty } else { *known.entry(text).or_insert_with(|| dictionary.add_text(text)) }
-        };
-        match self.indices(index) {
-            Some(indices) => self.append(column, &dictionary, &indices),
-            None => self.plain_texts(value),
+        let (mut last_span, mut last_index) = ((0, 0), empty);
+        let mut indices = Vec::with_capacity(batch.len());
+        for &span in &batch.text_spans {
+            if span != (0, 0) && span != last_span {
+                let text = batch.text(span);
+                (last_span, last_index) = (span, *known.entry(text).or_insert_with(|| dictionary.add_text(text)));
+            }
+            let Some(index) = (if span == (0, 0) { empty } else { last_index }) else {
+                return self.plain_texts(&Vec::from_iter(batch.text_spans.iter().map(|&span| batch.text(span))));
+            };
+            indices.push(index);
         }
-    }
-
-    fn indices(&self, mut index: impl FnMut(&'a Row) -> Option<u16>) -> Option<Vec<u16>> {
-        let mut indices = Vec::with_capacity(self.rows.len());
-        for row in self.rows {
-            indices.push(index(row)?);
-        }
-        Some(indices)
+        self.append(column, &dictionary, &indices)
     }
 
     fn append(&mut self, column: &str, dictionary: &Dictionary, indices: &[u16]) -> Result<(), ParquetError> {
@@ -189,12 +186,12 @@ impl<'a> Columns<'a, '_, '_> {
         self.group.append_column(&bytes, chunk)
     }
 
-    fn plain_texts<'t>(&mut self, value: impl Fn(&Row) -> &'t str) -> Result<(), ParquetError> {
+    fn plain_texts(&mut self, texts: &[&str]) -> Result<(), ParquetError> {
         let mut column = self.group.next_column()?.ok_or_else(none_left)?;
         let mut values = Vec::with_capacity(STEP);
-        for rows in self.rows.chunks(STEP) {
+        for texts in texts.chunks(STEP) {
             values.clear();
-            values.extend(rows.iter().map(|row| ByteArray::from(value(row))));
+            values.extend(texts.iter().map(|&text| ByteArray::from(text)));
             column.typed::<ByteArrayType>().write_batch(&values, None, None)?;
         }
         column.close()

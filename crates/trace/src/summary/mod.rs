@@ -1,5 +1,6 @@
 //! Summary statistics of a run.
 
+mod file;
 mod progress;
 mod tally;
 mod timeline;
@@ -7,7 +8,7 @@ mod timeline;
 use std::collections::BTreeMap;
 
 use rumormill_core::trace::Kind;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::scan::Scan;
 use crate::{Link, Run};
@@ -16,7 +17,7 @@ pub(crate) use tally::Tally;
 pub use timeline::Activity;
 
 /// Summary statistics of a run, computed from its events.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Summary {
     /// The number of events read.
@@ -54,7 +55,7 @@ pub struct Summary {
 }
 
 /// The counts for one kind of message.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct MessageCount {
     /// The number of messages sent.
@@ -68,7 +69,7 @@ pub struct MessageCount {
 }
 
 /// How many peers met one progress target, and when.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct TargetCount {
     /// The number of peers that met the target.
@@ -86,7 +87,7 @@ pub struct TargetCount {
 }
 
 /// A fault, a crash or a restart.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct FaultLine {
     /// The time, in seconds.
@@ -102,7 +103,7 @@ pub struct FaultLine {
 }
 
 /// One of the slowest peers.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Slow {
     /// The peer's number.
@@ -112,9 +113,12 @@ pub struct Slow {
 }
 
 impl Summary {
-    /// Summarizes all readable events of a run.
+    /// Summarizes all readable events of a run. A simulation that has ended has its summary stored.
     #[must_use]
     pub fn of(run: &Run) -> Self {
+        if let Some(stored) = Self::stored(run) {
+            return stored;
+        }
         let (mut scan, mut tally) = (Scan::new(run), Tally::default());
         while let Some(event) = scan.next() {
             tally.add(&event);

@@ -6,7 +6,7 @@ use rumormill_core::trace::Kind;
 use rumormill_core::{Instant, PeerId};
 
 use super::{Slow, TargetCount};
-use crate::batch::{EventRef, Row};
+use crate::batch::EventRef;
 use crate::completion::Done;
 use crate::peer_table::PeerTable;
 
@@ -62,12 +62,12 @@ impl Progress {
         i64::from(now.holds()) - i64::from(before.holds())
     }
 
-    /// Prefetches the table entries that `row` will update. See [`PeerTable::touch`].
-    pub(super) fn touch(&self, row: &Row) {
-        if row.kind == Kind::Progress {
-            self.peers.touch(row.peer);
-            self.done_at.touch(row.peer);
-            self.targets.iter().take(2).for_each(|(_, peers)| peers.touch(row.peer));
+    /// Prefetches the table entries that `event` will update. See [`PeerTable::touch`].
+    pub(super) fn touch(&self, event: &EventRef<'_>) {
+        if event.kind == Kind::Progress {
+            self.peers.touch(event.peer);
+            self.done_at.touch(event.peer);
+            self.targets.iter().take(2).for_each(|(_, peers)| peers.touch(event.peer));
         }
     }
 

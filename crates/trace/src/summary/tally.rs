@@ -6,7 +6,7 @@ use rumormill_core::trace::Kind;
 use super::progress::Progress;
 use super::timeline::Timeline;
 use super::{FaultLine, MessageCount, Summary};
-use crate::batch::{EventRef, Row};
+use crate::batch::EventRef;
 use crate::links::{Link, Links};
 
 /// Maximum number of message names, and of drop reasons, that are counted separately. Further ones count as `OTHERS`.
@@ -72,9 +72,9 @@ impl Tally {
         }
     }
 
-    pub(crate) fn touch(&self, row: &Row) {
-        self.progress.touch(row);
-        self.links.touch(row);
+    pub(crate) fn touch(&self, event: &EventRef<'_>) {
+        self.progress.touch(event);
+        self.links.touch(event);
     }
 
     fn add_message(&mut self, event: &EventRef<'_>) {
@@ -115,9 +115,9 @@ impl Tally {
         self.events
     }
 
-    /// Returns all counted links, sorted by sender and receiver.
-    pub(crate) fn links(&self) -> Vec<Link> {
-        self.links.in_order()
+    /// Returns all counted links, in the order of their first messages.
+    pub(crate) fn links(&self) -> &[Link] {
+        &self.links.links
     }
 
     pub(crate) fn summary(&self) -> Summary {

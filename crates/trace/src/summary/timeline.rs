@@ -2,13 +2,13 @@
 
 use rumormill_core::Instant;
 use rumormill_core::trace::Kind;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// Maximum number of time buckets. At the limit, adjacent buckets are merged, which halves their number.
 const STEPS_MAX: usize = 240;
 
 /// A run's activity, counted in time buckets of equal length.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Activity {
     /// Length of a time bucket, in seconds.
