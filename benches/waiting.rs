@@ -33,7 +33,12 @@ async fn client(port: u16, number: u64, writes: u64, waits: bool) -> Result<()> 
         let request = format!("*3\r\n$3\r\nSET\r\n$16\r\nkey:{:012}\r\n$3\r\nxxx\r\n{wait}", rng.below(KEYS));
         stream.write_all(request.as_bytes()).await?;
         stream.read_exact(&mut reply).await?;
-        ensure!(reply == expected.as_bytes(), "the server has answered {}", reply.escape_ascii());
+        // `WAIT` answers how many replicas have the write.
+        ensure!(
+            reply == expected.as_bytes() || reply == b"+OK\r\n:2\r\n",
+            "the server has answered {}",
+            reply.escape_ascii()
+        );
     }
     Ok(())
 }

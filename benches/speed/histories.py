@@ -55,7 +55,8 @@ def check_with_porcupine(histories: Callable[[int], list[History]], size: int) -
 @cache
 def list_append(transactions: int) -> Path:
     file = Path(f"{transactions}.edn")
-    file.write_text(measure(sys.executable, GENERATOR, transactions).output)
+    # A child's peak memory starts at that of this process, so the text does not pass through here.
+    measure("sh", "-c", f'"$@" > {file}', "sh", sys.executable, GENERATOR, transactions)
     return file
 
 

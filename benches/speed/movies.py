@@ -17,6 +17,7 @@ TITLE = "Movie 77 of Many"
 DUCKDB = """
 import duckdb, sys, time
 database = duckdb.connect(config={"threads": 1})
+database.sql("set enable_progress_bar = false")
 began = time.process_time()
 assert database.sql(sys.argv[1]).fetchall()[0][0]
 print(time.process_time() - began)

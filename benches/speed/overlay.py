@@ -64,7 +64,7 @@ def download(port: int, megabytes: int) -> float:
     buffer = bytearray(1 << 20)
     left = megabytes * 1_000_000
     with socket.create_connection(("127.0.0.1", port)) as connection:
-        while left:
+        while left > 0:
             received = connection.recv_into(buffer)
             assert received, f"{left} bytes are missing"
             left -= received
@@ -78,7 +78,8 @@ def forward(megabytes: int) -> Cost:
         with serving(*node, f"--join={far['contact']}") as near_process:
             server = f"--server={ready_line(near_process)['http']}"
             command = [RUMORMILL, "overlay", "forward", 0, "to", f"{far['name']}:{source}", server, "--json"]
-            wait_until(lambda: far["name"] in measure(RUMORMILL, "overlay", "nodes", server, "--json").output)
+            # This fails until the near node knows the far one.
+            wait_until(lambda: measure(*command, codes=[0, 1]).code == 0)
             port = int(measure(*command).json()["listen"].rpartition(":")[2])
             # The first connection waits for a path.
             download(port, 1)

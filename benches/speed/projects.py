@@ -1,5 +1,7 @@
 """Start-up, and the first test of a new project."""
 
+import contextlib
+import http.client
 import shutil
 import sys
 import time
@@ -40,6 +42,9 @@ def start_server(*command: object, port: int) -> Cost:
     began = time.monotonic()
     with serving(*command):
         wait_until(lambda: is_listening(port))
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as connection:
+            connection.request("GET", "/")
+            connection.getresponse().read()
         return Cost(time.monotonic() - began)
 
 
@@ -55,7 +60,7 @@ def start_python_server(_: int) -> Cost:
 
 def first_python_bug(_: int) -> Cost:
     with scratch() as folder:
-        new = measure(RUMORMILL, "new", "gossip", "--python", "--path", ROOT)
+        new = measure(RUMORMILL, "new", "gossip", "--python")
         search = measure(RUMORMILL, "explore", "gossip", "--retransmit=no", cwd=folder / "gossip", codes=[1])
         return Cost(new.cpu + search.cpu, search.megabytes)
 

@@ -12,7 +12,7 @@ BASELINE = "baseline: the template, linked in"
 
 def search(program: object, experiment: object, seeds: int) -> tuple[Cost, int]:
     """Returns the cost and the events of a search."""
-    run = measure(program, "explore", experiment, f"--seeds=1..{seeds}", "--threads=1", "--json")
+    run = measure(program, "explore", experiment, f"--seeds=1..{seeds}", "--no-guidance", "--threads=1", "--json")
     return run.cpu_cost(), int(run.json()["summary"]["events"])
 
 
@@ -32,7 +32,7 @@ def compare_search(comparisons: Comparisons, job: Job, experiment: object, usual
         return cost
 
     def linked_in(seeds: int) -> Cost:
-        cost, its_events = search(built("bin", "gossip-lab"), template_with("'gossip'", "linked.star"), 100)
+        cost, its_events = search(built("bin", "gossip-lab"), template_with("'gossip'", "linked.star"), 200)
         return Cost(cost.seconds * events[seeds] / its_events)
 
     comparisons.add(job, tenfold(usual_seeds), ours, linked_in)
@@ -41,11 +41,11 @@ def compare_search(comparisons: Comparisons, job: Job, experiment: object, usual
 def compare(comparisons: Comparisons) -> None:
     child = f"lock_step([{json.dumps(str(built('bin', 'gossip')))}], name = 'child')"
     for name, interface, experiment, seeds in [
-        ("the template", "Rust, in a child", template_with(child, "child.star"), 30),
+        ("the template", "Rust, in a child", template_with(child, "child.star"), 50),
         ("ABD", "Python", ROOT / "examples/python/abd.star", 10),
-        ("`raft`", "command", "raft", 10),
-        ("`store-faults`", "command", "store-faults", 2),
-        ("`dht`", "command", "dht", 1),
-        ("`community`", "command", "community", 1),
+        ("`raft`", "command", "raft", 40),
+        ("`store-faults`", "command", "store-faults", 8),
+        ("`dht`", "command", "dht", 8),
+        ("`community`", "command", "community", 8),
     ]:
         compare_search(comparisons, Job(f"search {name}, {{}} seeds", interface, BASELINE), experiment, seeds)

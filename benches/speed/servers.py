@@ -13,11 +13,11 @@ ECHO = "maelstrom explore -w echo --node-count=3 --time-limit=10 --rate=10 --bin
 
 # The name, the command, the programs and the Python modules that it needs, and the usual number of seeds.
 EXAMPLES = [
-    ("Maelstrom nodes", ECHO, [], [], 20),
-    ("asyncio hosts", f"explore {ROOT}/examples/asyncio/aiohttp-register.star", [], ["aiohttp"], 2),
-    ("Redis", "explore redis.star --appendfsync=always", ["redis-server"], ["redis"], 4),
-    ("etcd", "explore etcd.star", ["etcd"], ["etcd3gw"], 2),
-    ("PostgreSQL", "explore postgres.star", ["pg_ctlcluster"], ["psycopg2"], 2),
+    ("Maelstrom nodes", ECHO, [], [], 10),
+    ("asyncio hosts", f"explore {ROOT}/examples/asyncio/aiohttp-register.star", [], ["aiohttp"], 1),
+    ("Redis", "explore redis.star --appendfsync=always", ["redis-server"], ["redis"], 2),
+    ("etcd", "explore etcd.star", ["etcd"], ["etcd3gw"], 1),
+    ("PostgreSQL", "explore postgres.star", ["pg_ctlcluster"], ["psycopg2"], 1),
 ]
 
 
