@@ -109,20 +109,24 @@ impl Compound<'_> {
             Tree::leaf("…")
         };
         // A list of bytes becomes one leaf, so that a hash is not shown as a list of numbers.
-        match (&mut self.bytes, self.seen.byte.take()) {
-            (Some(bytes), Some(byte)) => bytes.push(byte),
-            _ => {
-                let earlier = self.entries.iter_mut().zip(self.bytes.take().unwrap_or_default());
-                earlier.for_each(|((_, tree), byte)| *tree = Tree::leaf(byte.to_string()));
-            }
+        if let (Some(bytes), Some(byte)) = (&mut self.bytes, self.seen.byte.take()) {
+            bytes.push(byte);
+            return Ok(());
         }
+        for byte in self.bytes.take().unwrap_or_default() {
+            self.push(None, Tree::leaf(byte.to_string()), self.entries.len() < ITEMS_MAX);
+        }
+        self.push(name, tree, is_room && self.entries.len() < ITEMS_MAX);
+        Ok(())
+    }
+
+    fn push(&mut self, name: Option<&str>, tree: Tree, is_room: bool) {
         if is_room || self.shape == Shape::Fields {
             let index = || if self.shape == Shape::List { String::new() } else { self.entries.len().to_string() };
             self.entries.push((name.map_or_else(index, str::to_string), tree));
         } else {
             self.more += 1;
         }
-        Ok(())
     }
 
     fn tree(self) -> Tree {
@@ -150,7 +154,8 @@ pub fn bytes_text(bytes: &[u8]) -> String {
     match std::str::from_utf8(bytes) {
         Ok(text) if text.chars().all(is_plain) && !text.is_empty() => quoted(text),
         _ => {
-            let hex: String = bytes.iter().take(BYTES_MAX).map(|byte| format!("{byte:02x}")).collect();
+            let digits = bytes.iter().take(BYTES_MAX).flat_map(|byte| [byte >> 4, byte & 15]);
+            let hex: String = digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect();
             let rest = if bytes.len() > BYTES_MAX { format!("… ({} bytes)", bytes.len()) } else { String::new() };
             if hex.is_empty() { "no bytes".into() } else { format!("{hex}{rest}") }
         }
