@@ -83,6 +83,10 @@ impl Line {
 
 /// Strips line breaks, colors and other control sequences (ECMA-48).
 fn plain(text: &str) -> String {
+    let text = text.trim_matches('\n');
+    if text.bytes().all(|byte| (b' '..=b'~').contains(&byte)) {
+        return text.into();
+    }
     let mut plain = String::with_capacity(text.len());
     let mut rest = text.chars();
     while let Some(next) = rest.next() {

@@ -35,6 +35,9 @@ pub(super) use lab::Statecharts;
 const NAME: &str = "snoop";
 const TITLE: &str = "Snooped statecharts";
 
+/// The most lines that are printed together.
+const UNPRINTED_MAX: usize = 256;
+
 /// `rumormill snoop`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct SnoopArgs {
@@ -251,20 +254,30 @@ async fn listen(args: &SnoopArgs, keys: Keys) -> CommandResult {
     let over = tokio::time::sleep(args.span.unwrap_or(Duration::MAX));
     tokio::pin!(over);
     let (closed, mut was_connected) = (when_output_closes(), false);
+    // Lines that arrive together are printed together, since a system call for each would take most of the time.
+    let mut unprinted = Vec::new();
     let (ended, outcome) = loop {
         let event = tokio::select! {
-            event = snoop.next() => event,
+            biased;
             () = asked.notified() => break (Exit::Interrupted, Outcome::Stopped),
             () = closed.notified() => break (Exit::Success, Outcome::Stopped),
             () = &mut over => break (Exit::Success, Outcome::Completed),
+            event = snoop.next(), if unprinted.len() < UNPRINTED_MAX => event,
+            () = std::future::ready(()), if !unprinted.is_empty() => {
+                print_lines(&mut unprinted);
+                continue;
+            }
         };
         let Some(event) = event else { break (Exit::Success, Outcome::Completed) };
+        if !matches!(event, SnoopEvent::Line(..)) {
+            print_lines(&mut unprinted);
+        }
         was_connected |= event == SnoopEvent::Connected;
         match &event {
             SnoopEvent::Line(line, _) if !is_wanted(args, line) => continue,
             // When filtering, skip chart descriptors, which would add excluded charts to the output.
             SnoopEvent::Descriptor(..) if args.name.is_some() || args.signal.is_some() => continue,
-            SnoopEvent::Line(line, _) => show(args, line),
+            SnoopEvent::Line(line, _) if !args.mermaid => unprinted.push(text_of(args, line)),
             SnoopEvent::Refused(why) => output::note(&format!("warning: refused a message: {why}")),
             SnoopEvent::Disconnected(why) if !was_connected => {
                 output::note(&format!("{why}; trying again\nif this persists, {}", args.remedy(&place)));
@@ -274,8 +287,11 @@ async fn listen(args: &SnoopArgs, keys: Keys) -> CommandResult {
             SnoopEvent::Connected => output::note(&output::quiet(&format!("listening to {place}"))),
             _ => {}
         }
-        kept.take(&mut adapter, &event);
+        if args.mermaid || args.record.is_some() {
+            kept.take(&mut adapter, &event);
+        }
     };
+    print_lines(&mut unprinted);
     kept.end(args, adapter.charts(), begun.elapsed(), outcome)?;
     if outcome == Outcome::Completed && !was_connected {
         return Err(Failure::Run(anyhow!("never connected to {place}; {}, or listen for longer", args.remedy(&place))));
@@ -302,16 +318,19 @@ fn is_wanted(args: &SnoopArgs, line: &Line) -> bool {
     is(&args.name, Some(&line.name)) && is(&args.signal, line.signal())
 }
 
-fn show(args: &SnoopArgs, line: &Line) {
-    if args.mermaid {
-        return;
+fn print_lines(lines: &mut Vec<String>) {
+    if !lines.is_empty() {
+        output::line(&lines.join("\n"));
+        lines.clear();
     }
+}
+
+fn text_of(args: &SnoopArgs, line: &Line) -> String {
     if args.json.json {
         let network = if line.network == Network::Spy { "spy" } else { "trace" };
         let line = json!({ "network": network, "name": line.name, "signal": line.signal(), "line": line.text });
-        output::line(&line.to_string());
-        return;
+        return line.to_string();
     }
     let colors = if args.no_color || !console::colors_enabled() { Colors::Off } else { Colors::On };
-    output::line(&line.show(args.own.as_deref(), colors).to_string());
+    line.show(args.own.as_deref(), colors).to_string()
 }
