@@ -128,11 +128,11 @@ impl Expected {
 }
 
 impl<'a> Block<'a> {
-    /// Parses bytes whose hash has been verified.
+    /// Parses a block, whatever its hash.
     ///
     /// # Errors
     /// If they are not a valid block.
-    fn parse(bytes: &'a [u8]) -> Result<Self, Refused> {
+    pub fn parse(bytes: &'a [u8]) -> Result<Self, Refused> {
         let (&tag, rest) = bytes.split_first().ok_or(Refused::Malformed)?;
         let kind = if tag < 2 { Kind::File } else { Kind::Directory };
         if tag == kind.data_tag() && rest.len() <= DATA_MAX {

@@ -6,7 +6,7 @@ use axum::body::{Body, Bytes};
 use axum::extract::State;
 use axum::http::StatusCode;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use rumormill_dht_protocol::content::{BLOCK_MAX, Expected};
+use rumormill_dht_protocol::content::{BLOCK_MAX, Block};
 use rumormill_service::problem::Problem;
 
 use super::ApiState;
@@ -46,7 +46,7 @@ pub(crate) fn frames(mut body: &[u8]) -> Option<Vec<&[u8]>> {
 )]
 pub(super) async fn write(State(ApiState { node, .. }): State<ApiState>, body: Body) -> Result<StatusCode, Problem> {
     let body = read_body(body, BATCH_BLOCKS * (4 + BLOCK_MAX)).await?;
-    let is_block = |bytes: &&[u8]| Expected::from(Id::of(bytes)).open(bytes).is_ok();
+    let is_block = |bytes: &&[u8]| Block::parse(bytes).is_ok();
     let blocks = frames(&body).filter(|blocks| blocks.iter().all(is_block));
     let blocks =
         blocks.ok_or_else(|| Problem::bad("body", "expected up to 1,024 valid blocks, each after its length"))?;
