@@ -62,11 +62,17 @@ pub struct Row {
 impl Row {
     /// Returns the cell in a column, or an empty string beyond the last one.
     #[must_use]
+    #[inline]
     pub fn cell(&self, column: usize) -> &str {
-        self.ranges.get(column).map_or("", |range| self.text[range.clone()].trim())
+        let cell = self.ranges.get(column).map_or("", |range| &self.text[range.clone()]);
+        match cell.as_bytes() {
+            [first, .., last] if first.is_ascii_graphic() && last.is_ascii_graphic() => cell,
+            _ => cell.trim(),
+        }
     }
 
     /// Iterates over all cells.
+    #[inline]
     pub fn cells(&self) -> impl DoubleEndedIterator<Item = &str> + ExactSizeIterator {
         (0..self.ranges.len()).map(|column| self.cell(column))
     }

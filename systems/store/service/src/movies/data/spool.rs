@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use ahash::AHashSet;
+use ahash::AHashMap;
 use rumormill_store_protocol::apps::ratings::{Movie, MovieId, Row, matching};
 
 use super::{Data, DataError, Files};
@@ -57,10 +57,6 @@ fn meant_by(text: &str, catalogue: &[Movie]) -> Vec<Movie> {
     }
 }
 
-fn ids_of(movies: &[Movie]) -> AHashSet<MovieId> {
-    movies.iter().map(|movie| movie.id).collect()
-}
-
 impl Spool {
     /// Reads what is needed of a folder or zip archive, or the whole built-in sample if `path` is `None`.
     pub(crate) fn read(
@@ -77,7 +73,8 @@ impl Spool {
         };
         let mut files = Files::open(path)?;
         spool.movies = files.movies()?;
-        let known = ids_of(&spool.movies);
+        // Whether the ratings of each movie in the catalogue are needed.
+        let mut is_kept = AHashMap::from_iter(spool.movies.iter().map(|movie| (movie.id, false)));
         if let Need::Movies(text) | Need::Ratings(text) = need {
             let meant = meant_by(text, &spool.movies);
             if meant.is_empty() {
@@ -90,10 +87,14 @@ impl Spool {
             return Ok(spool);
         }
 
-        let (kept, mut unknown) = (ids_of(&spool.movies), 0);
-        let mut is_wanted = |movie| {
-            unknown += u64::from(!known.contains(&movie));
-            matches!(need, Need::All) || kept.contains(&movie)
+        is_kept.extend(spool.movies.iter().map(|movie| (movie.id, true)));
+        let mut unknown = 0;
+        let mut is_wanted = |movie| match is_kept.get(&movie) {
+            Some(&is_kept) => is_kept,
+            None => {
+                unknown += 1;
+                matches!(need, Need::All)
+            }
         };
         files.ratings(progress, &mut is_wanted, &mut |row| spool.push(row))?;
         Ok(Self { unknown, ..spool })
