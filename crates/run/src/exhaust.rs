@@ -39,7 +39,8 @@ impl Workbench {
         let run_request = RunRequest { mode: Mode::Sim, threads: 1, ..request.run_request.clone() };
         let resolved = Resolved::of(self.gallery.find(&run_request.experiment)?, run_request.clone(), &self.registry)?;
         let unguided = SearchRequest { run_request, is_guided: false, ..request.clone() };
-        let prepared = Prepared::new(self, &unguided, Variants::new(vec![resolved]))?;
+        let protocol = self.protocol_of(&resolved.experiment)?;
+        let prepared = Prepared::new(self, &unguided, Variants::new(vec![resolved]), protocol)?;
         let check = Exhaustive::of(prepared.search()?.watch(progress, cancel));
         let verdict = configure(check).run().map_err(Problem::of)?;
         let mut exhausted = Exhausted { verdict, saved: None, unsaved: None };

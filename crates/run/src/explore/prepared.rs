@@ -47,26 +47,32 @@ impl Workbench {
     /// Validates a request. Every search starts here, whether it runs whole, as a shard or as a verification.
     pub(crate) fn prepare_search(&self, request: &SearchRequest) -> Result<Prepared, Problems> {
         let began = Instant::now();
-        let variants = self.variants(&request.run_request)?;
-        // The earlier start replaces that of `new`, so that resolving the variants counts against the time budget.
-        Ok(Prepared { began, ..Prepared::new(self, request, variants)? })
-    }
-
-    /// Resolves the run for each valid combination of the experiment's `explore` values. Fails if none is valid.
-    fn variants(&self, run_request: &RunRequest) -> Result<Variants, Problems> {
+        let run_request = &request.run_request;
         if run_request.mode != Mode::Sim {
             return Err(Problem::field("as", "only simulations can be explored").into());
         }
         let experiment = self.gallery.find(&run_request.experiment)?;
         check_mode(&experiment, run_request)?;
         let protocol = self.registry.protocol_of(&experiment)?;
-        let check = checks_of_search(&experiment, run_request);
+        let variants = self.variants(&experiment, run_request, &*protocol)?;
+        // The earlier start replaces that of `new`, so that loading and resolving count against the time budget.
+        Ok(Prepared { began, ..Prepared::new(self, request, variants, protocol)? })
+    }
+
+    /// Resolves the run for each valid combination of the experiment's `explore` values. Fails if none is valid.
+    fn variants(
+        &self,
+        experiment: &Experiment,
+        run_request: &RunRequest,
+        protocol: &dyn Runnable,
+    ) -> Result<Variants, Problems> {
+        let check = checks_of_search(experiment, run_request);
 
         let mut valid = Vec::new();
         let mut first_error = None;
         for values in experiment.variants(&run_request.values) {
             let run_request = RunRequest { values, threads: 1, check: check.clone(), ..run_request.clone() };
-            match Resolved::with_protocol(experiment.clone(), None, run_request, &self.registry, &*protocol) {
+            match Resolved::with_protocol(experiment.clone(), None, run_request, &self.registry, protocol) {
                 Ok(resolved) => valid.push(resolved),
                 Err(problems) => first_error = first_error.or(Some(problems)),
             }
@@ -112,13 +118,17 @@ fn scenarios(recording: &Resolved, protocol: &dyn Runnable) -> Result<Vec<(Table
 }
 
 impl Prepared {
-    /// Prepares a search of these variants of the request's experiment.
-    pub(crate) fn new(workbench: &Workbench, request: &SearchRequest, variants: Variants) -> Result<Self, Problems> {
+    /// Prepares a search of these variants of the request's experiment, whose protocol is loaded.
+    pub(crate) fn new(
+        workbench: &Workbench,
+        request: &SearchRequest,
+        variants: Variants,
+        protocol: Arc<dyn Runnable>,
+    ) -> Result<Self, Problems> {
         let began = Instant::now();
         let found_by = FoundBy::new(&request.run_request, &workbench.gallery);
         let first_seed = *request.seeds.start();
         let first = variants.of_seed(first_seed);
-        let protocol = workbench.protocol_of(&first.experiment)?;
         let checked = first.checks(&protocol.properties())?;
         let services = if first.experiment.is_compose_file() {
             protocol.services(&first.setup.parameters)
