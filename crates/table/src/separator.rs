@@ -27,6 +27,10 @@ pub(crate) fn is_comment(line: &str) -> bool {
 
 /// Whether a line has no cells: it is blank, declares the separator, or is a rule or a fence of Markdown.
 pub(crate) fn is_decoration(line: &str) -> bool {
+    // Most rows of large tables begin with a number.
+    if line.as_bytes().first().is_some_and(u8::is_ascii_digit) {
+        return false;
+    }
     line.trim_start().is_empty()
         || line.bytes().all(|byte| matches!(byte, b'-' | b'=' | b'+' | b'|' | b':' | b' ' | b'\n'))
         || line.starts_with("```")
@@ -128,11 +132,8 @@ impl Splitter {
                 Split::Whole
             }
             SPACES => self.split_csv(&(text.trim().replace(char::is_whitespace, SPACES) + "\n"), row),
-            _ if text.contains('"') || text.starts_with(BYTE_ORDER_MARK) => self.split_csv(text, row),
-            _ => {
-                split_unquoted(text, self.separator.as_bytes()[0], row);
-                Split::Whole
-            }
+            _ if split_unquoted(text, self.separator.as_bytes()[0], row) => Split::Whole,
+            _ => self.split_csv(text, row),
         }
     }
 
@@ -158,17 +159,24 @@ impl Splitter {
     }
 }
 
-/// Splits a line that has no quotes. Most lines of large tables are such, and need no parser.
-fn split_unquoted(line: &str, separator: u8, row: &mut Row) {
-    row.text.push_str(line);
+/// Splits a line if it needs no parser, as most lines of large tables do not. Otherwise leaves `row` empty.
+fn split_unquoted(line: &str, separator: u8, row: &mut Row) -> bool {
+    if line.starts_with(BYTE_ORDER_MARK) {
+        return false;
+    }
     let mut start = 0;
     for (end, byte) in line.bytes().enumerate() {
         if byte == separator {
             row.ranges.push(start..end);
             start = end + 1;
+        } else if byte == b'"' {
+            row.ranges.clear();
+            return false;
         }
     }
     row.ranges.push(start..line.len());
+    row.text.push_str(line);
+    true
 }
 
 /// Whether text follows a cell's closing quote, as in `"Weird Al" Yankovic`. Such quotes are part of the text.

@@ -169,8 +169,8 @@ fn read<const N: usize>(
         if row.is_comment && (count != width || indices[0] == Some(0)) {
             continue;
         }
-        if indices.iter().flatten().any(|place| *place >= count) || row.cells().skip(width).any(|cell| !cell.is_empty())
-        {
+        let is_short = count < width && indices.iter().flatten().any(|place| *place >= count);
+        if is_short || (width..count).any(|place| !row.cell(place).is_empty()) {
             return Err(line.error("as many fields as the header", &format!("{count} fields: {}", shown(row))));
         }
         each(&line, indices.map(|place| place.map_or("", |place| row.cell(place))))?;
