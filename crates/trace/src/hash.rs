@@ -1,10 +1,13 @@
 //! A fast hasher for peer and event ids; a long run performs a billion lookups.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, Hasher, RandomState};
 
 /// A map keyed by peer or event ids. They come from untrusted files, so the hash is randomly keyed to prevent HashDoS.
 pub(crate) type FastMap<K, V> = HashMap<K, V, Keyed>;
+
+/// A set with the hash of [`FastMap`].
+pub(crate) type FastSet<K> = HashSet<K, Keyed>;
 
 /// Builds hashers with one random key.
 #[derive(Clone, Debug)]
@@ -56,7 +59,6 @@ impl Hasher for Folding {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::collections::HashSet;
 
     #[test]
     fn hashes_of_consecutive_ids_rarely_collide() {

@@ -1,6 +1,6 @@
 //! Looks up events by id.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use rumormill_core::trace::{Event, EventId};
@@ -8,6 +8,7 @@ use rumormill_core::trace::{Event, EventId};
 use super::count;
 use crate::Run;
 use crate::batch::Batch;
+use crate::hash::FastSet;
 use crate::run::Segment;
 use crate::segment::{Projection, SegmentReader};
 
@@ -56,7 +57,7 @@ impl Run {
     #[must_use]
     pub fn find(&self, ids: &[EventId]) -> Vec<Event> {
         let ids = &ids[..ids.len().min(FIND_MAX)];
-        let mut missing: HashSet<EventId> = ids.iter().copied().collect();
+        let mut missing: FastSet<EventId> = ids.iter().copied().collect();
         let mut locations = Vec::new();
         // Most lookups are for recent events.
         for (position, segment) in self.segments().iter().enumerate().rev() {

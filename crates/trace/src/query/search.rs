@@ -68,10 +68,10 @@ impl SearchQuery {
             Projection::TEXTS
         } else if parts().any(|part| part.name.is_some()) {
             Projection::NAMED
-        } else if parts().any(|part| part.kind.is_some() || part.other.is_some()) {
+        } else if self.cause.is_some() || parts().any(|part| part.other.is_some()) {
             Projection::MESSAGES
         } else {
-            Projection::CAUSES
+            Projection::KINDS
         }
     }
 }

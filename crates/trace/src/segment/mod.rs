@@ -82,6 +82,8 @@ impl Projection {
     pub(crate) const IDS: Self = Self(1);
     /// The id, time and cause columns.
     pub(crate) const CAUSES: Self = Self(1 << 0 | 1 << 1 | 1 << 6);
+    /// The id, time and kind columns.
+    pub(crate) const KINDS: Self = Self(1 << 0 | 1 << 1 | 1 << 4);
     /// The `CAUSES` columns, plus the event kind and the other peer.
     pub(crate) const MESSAGES: Self = Self(Self::CAUSES.0 | 1 << 4 | 1 << 5);
     /// The `MESSAGES` columns, plus the name and the size.
