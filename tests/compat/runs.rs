@@ -40,6 +40,37 @@ fn old_simulated_run_replays_to_recorded_digest() {
 }
 
 #[test]
+fn stored_totals_are_shown_only_while_they_count_the_runs_events() {
+    let directory = fixture::unpack("totals.tar.gz");
+    let summary = || run(directory.path(), ["show", "totals", "--json"]).expect(0).json()["summary"].take();
+    let file = directory.path().join("runs/totals/summary.json");
+    let stored: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+
+    // No scan can count 99 links, so that number comes from the file.
+    let mut edited = stored.clone();
+    edited["links"] = 99.into();
+    fs::write(&file, edited.to_string()).unwrap();
+    assert_eq!(summary(), edited);
+
+    edited["events"] = 1.into();
+    for unusable in [edited.to_string(), "{".into()] {
+        fs::write(&file, unusable).unwrap();
+        assert_eq!(summary(), stored);
+    }
+}
+
+#[test]
+fn a_new_run_stores_the_totals_that_a_scan_gives() {
+    let directory = folder();
+    run(directory.path(), ["run", "flood-faults", "--peers", "30", "--seed", "3"]).expect(0);
+    let recorded = fs::read_dir(directory.path().join("runs")).unwrap().next().unwrap().unwrap().path();
+    let show = || run(directory.path(), ["show", recorded.to_str().unwrap(), "--json"]).expect(0).json();
+    let from_file = show();
+    fs::remove_file(recorded.join("summary.json")).unwrap();
+    assert_eq!(from_file["summary"], show()["summary"]);
+}
+
+#[test]
 fn a_run_recorded_with_real_processes_is_readable() {
     let directory = fixture::unpack("runs.tar.gz");
     assert_eq!(read(directory.path(), "processes", 3)["mode"], "processes");
