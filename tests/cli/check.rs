@@ -62,6 +62,21 @@ fn a_recorded_run_is_checked_against_trace_properties() {
 }
 
 #[test]
+fn an_incomplete_recording_is_not_passed_silently() {
+    let folder = folder();
+    let report = run(folder.path(), ["run", "flood", "--json"]).expect(0).json();
+    let recorded = folder.path().join("runs").join(report["run"].as_str().unwrap());
+    assert!(!run(folder.path(), ["check", "latest"]).expect(0).err.contains("cut short"));
+
+    let file = recorded.join("run.json");
+    std::fs::write(&file, std::fs::read_to_string(&file).unwrap().replace("\"completed\"", "\"stopped\"")).unwrap();
+    run(folder.path(), ["check", "latest"]).expect(0).expect_stderr(&["the run was cut short"]);
+
+    std::fs::remove_file(recorded.join("events-00000.parquet")).unwrap();
+    run(folder.path(), ["check", "latest"]).expect(2).expect_stderr(&["events-00000.parquet", "missing"]);
+}
+
+#[test]
 fn a_property_has_one_name_in_json_however_it_was_selected() {
     for (stored, name) in [
         ("journals_differ", "state_machine_safety"),

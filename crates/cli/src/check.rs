@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use rumormill_core::Outcome;
 use rumormill_core::explanation::Names;
 use rumormill_run::Rechecked;
 use rumormill_trace::Logs;
@@ -88,6 +89,9 @@ fn show(checked: &Rechecked, names: &Names) {
     run_report::print_violations(&checked.violations, names);
     output::lines(&checked.undecided);
     output::line(&output::quiet(&format!("{} read", output::plural(checked.events, "event"))));
+    if !matches!(checked.outcome, Some(Outcome::Completed | Outcome::TimeLimit | Outcome::Violated)) {
+        output::note("the run was cut short, so what must hold only at its end was not checked");
+    }
     for property in &checked.not_checked {
         output::note(&format!(
             "{} is evaluated on {}: run the experiment again to check it",

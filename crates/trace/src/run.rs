@@ -157,6 +157,7 @@ impl Run {
         }
         let known: BTreeSet<u32> = self.segments.iter().map(|segment| segment.number).collect();
         let mut damage = missing(&paths, first);
+        let next = paths.last().map_or(0, |(number, _)| number.saturating_add(1));
         let mut new = Vec::new();
         for (number, path) in paths.into_iter().filter(|(number, _)| !known.contains(number)) {
             match SegmentInfo::read(&path) {
@@ -170,6 +171,11 @@ impl Run {
             new.extend(self.segments.iter().cloned());
             new.sort_by_key(Segment::key);
             self.segments = new.into();
+        }
+        // The last segments leave no gap in the numbers, so only the count in `run.json` shows their loss.
+        if self.damage.is_empty() && self.len() < self.file.trace_events {
+            let why = format!("missing; the run had {} events, of which {} remain", self.file.trace_events, self.len());
+            self.damage.push(Damage { file: segment::file_name(next), why });
         }
         first
     }
@@ -186,7 +192,7 @@ impl Run {
         &self.folder
     }
 
-    /// Returns the unreadable segments and any gaps in the segment numbers. Reads skip the affected events.
+    /// Returns the unreadable and the missing segments. Reads skip the affected events.
     #[must_use]
     pub fn damage(&self) -> &[Damage] {
         &self.damage

@@ -227,6 +227,11 @@ fn reader_reports_and_skips_damaged_segments() {
     assert!(run.damage()[0].why.contains("truncated"), "{:?}", run.damage());
     assert_eq!(run.events().map(Result::unwrap).count(), 400_000);
 
+    fs::remove_file(&last).unwrap();
+    let run = Run::at(&folder).unwrap();
+    assert_eq!(run.damage()[0].file, "events-00002.parquet");
+    assert_eq!(run.damage()[0].why, "missing; the run had 450000 events, of which 400000 remain");
+
     fs::remove_file(folder.join("events-00000.parquet")).unwrap();
     let run = Run::at(&folder).unwrap();
     assert_eq!((run.damage()[0].file.as_str(), run.damage()[0].why.as_str()), ("events-00000.parquet", "missing"));
