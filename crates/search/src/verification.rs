@@ -309,10 +309,12 @@ impl Verification {
         if let Some(doubt) = &self.doubt {
             return doubt.clone();
         }
-        if !self.search_passed {
-            return "the time was up before a new search had ended".into();
-        }
         let Self { runs, passes, .. } = *self;
+        if !self.search_passed {
+            let so_far =
+                if passes == 0 { String::new() } else { format!("{passes} runs with other timing pass, but ") };
+            return format!("{so_far}the time was up before a new search had ended");
+        }
         let passed = self.describe_passes();
         if runs == 0 {
             return format!("{passed}, but the saved run does not fit today's hosts; search again");
