@@ -138,7 +138,6 @@ impl Workbench {
         }
         let message =
             format!("no known experiment file names the program {protocol}, and a recorded run cannot start one");
-        Err(Problem::new(message)
-            .next("pass --experiments DIR with the folder of its experiment, or with the file that was run"))
+        Err(Problem::new(message).next("pass --experiments with the .py or .star file that was run"))
     }
 }
