@@ -65,7 +65,7 @@ fn a_recorded_run_is_checked_against_trace_properties() {
 fn an_incomplete_recording_is_not_passed_silently() {
     let folder = folder();
     let report = run(folder.path(), ["run", "flood", "--json"]).expect(0).json();
-    let recorded = folder.path().join("runs").join(report["run"].as_str().unwrap());
+    let recorded = folder.path().join(report["run"].as_str().unwrap());
     assert!(!run(folder.path(), ["check", "latest"]).expect(0).err.contains("cut short"));
 
     let file = recorded.join("run.json");
