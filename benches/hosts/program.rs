@@ -22,7 +22,10 @@ pub async fn host(others: Vec<SocketAddr>, is_first: bool, period: u64) -> std::
     let socket = UdpSocket::bind(SocketAddr::from(([0, 0, 0, 0], 1999))).await?;
     let ((tick, mut ticks), mut data) = (tokio::sync::mpsc::unbounded_channel(), [0; 16]);
     spawn(async move {
-        while period > 0 || is_first {
+        if period == 0 && !is_first {
+            return;
+        }
+        loop {
             sleep(Duration::from_millis(period.max(1))).await;
             if tick.send(()).is_err() || period == 0 {
                 break;

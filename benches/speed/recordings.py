@@ -27,24 +27,18 @@ def read(command: str, peers: int) -> Cost:
     return measure("sh", "-c", f'exec "$@" {command} "$0" > /dev/null', recorded_flood(peers), RUMORMILL).cpu_cost()
 
 
-def get(url: str, token: str) -> dict[str, object]:
-    request = urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"})
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as reply:
-        return dict(json.load(reply))
-
-
-def open_and_search(peers: int) -> list[Cost]:
-    """Opens a recording in the lab, and finds all that one peer has received."""
+def search_in_lab(peers: int) -> Cost:
+    """Finds all that one peer has received."""
     run = recorded_flood(peers)
     with serving(RUMORMILL, "lab", "--no-open", "--listen=127.0.0.1:0", "--runs", run.parent) as lab:
         assert lab.stdout
         origin, token = re.findall(r"(http://[\d.:]+)/\?token=(\w+)", lab.stdout.readline())[0]
-        url = f"{origin}/api/runs/{run.name}"
+        url = f"{origin}/api/runs/{run.name}/search?kind=delivered&peer={peers // 2}"
+        request = urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"})
         began = time.monotonic()
-        assert get(url, token)
-        opened = time.monotonic()
-        assert get(f"{url}/search?kind=delivered&peer={peers // 2}", token)["events"]
-        return [Cost(opened - began), Cost(time.monotonic() - opened, peak_megabytes(lab.pid))]
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as reply:
+            assert json.load(reply)["events"]
+        return Cost(time.monotonic() - began, peak_megabytes(lab.pid))
 
 
 def search_with_duckdb(peers: int) -> Cost:
@@ -62,5 +56,5 @@ def compare(comparisons: Comparisons) -> None:
         job = Job(f"`{command}`, {{}} peers", "command", UNRECORDED)
         comparisons.add(job, PEERS, partial(read, command), unrecorded)
     if can_import("duckdb"):
-        jobs = [Job("open a recording, {} peers", "HTTP", UNRECORDED), Job("search it, {} peers", "HTTP", "DuckDB")]
-        comparisons.add_all(jobs, PEERS, open_and_search, lambda peers: [unrecorded(peers), search_with_duckdb(peers)])
+        job = Job("search a recording of {} peers", "HTTP", "DuckDB")
+        comparisons.add(job, PEERS, search_in_lab, search_with_duckdb)

@@ -8,6 +8,7 @@ from pathlib import Path
 from comparing import Comparisons, Job, tenfold
 from measuring import ROOT, RUMORMILL, Cost, can_import, is_installed, measure
 
+INCONCLUSIVE = 3
 REAL_TIME = "baseline: real time"
 ECHO = "maelstrom explore -w echo --node-count=3 --time-limit=10 --rate=10 --bin=node.py echo"
 
@@ -26,7 +27,8 @@ def compare_with_real_time(comparisons: Comparisons, job: Job, sizes: list[int],
     virtual_seconds: dict[int, float] = {}
 
     def search(size: int) -> Cost:
-        run = measure(RUMORMILL, *(word.format(size) for word in command))
+        # A search of a few seeds may be inconclusive, which costs the same.
+        run = measure(RUMORMILL, *(word.format(size) for word in command), codes=[0, INCONCLUSIVE])
         virtual_seconds[size] = run.json()["summary"]["activity"]["virtual_time"]["secs"]
         return run.cpu_cost()
 
