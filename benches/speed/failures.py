@@ -67,4 +67,4 @@ def compare(comparisons: Comparisons) -> None:
         copy_examples()
         job = Job("shrink and explain a bug of Redis", "command", FINDING)
         comparisons.add(job, ONCE, partial(find, ["redis.star"]), partial(find_only, ["redis.star"]))
-        comparisons.add(Job("`pack` that failure", "command", "`tar -cz`"), ONCE, pack, archive)
+        comparisons.add(Job("`pack` a failure of Redis", "command", "`tar -cz`"), ONCE, pack, archive)
