@@ -210,8 +210,6 @@ impl ChildPool {
         let mut pool = lock(&self.pool);
         pool.retain(|child| Arc::strong_count(child) > 1 || !lock(child).is_broken());
         if let Some(idle) = pool.iter().find(|child| Arc::strong_count(child) == 1) {
-            #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-            lock(idle).fetch_child();
             return Ok(Object::new(idle));
         }
         drop(pool);

@@ -114,8 +114,8 @@ impl Search<'_> {
 
         let mut passing = None;
         if let Some(settings) = saved {
-            let record = || Neighbourhood::record(&self.subject, settings, &|| verifier.is_over());
-            let Some((report, neighbourhood)) = self.subject.at_home(record)? else {
+            let Some((report, neighbourhood)) = Neighbourhood::record(&self.subject, settings, &|| verifier.is_over())?
+            else {
                 return Ok(Verification { is_short_of_time: true, ..verifier.result });
             };
             report.check_accepted()?;
@@ -193,7 +193,7 @@ impl<'a> Verifier<'a> {
     fn fail(&mut self, subject: &Subject, settings: Settings, report: Report) {
         self.result.status = if self.has_same_property(&report) { Status::StillFails } else { Status::FailsOtherwise };
         self.result.search_passed = false;
-        let counterexample = subject.at_home(|| Counterexample::of(subject, settings, report, &|| self.is_over()));
+        let counterexample = Counterexample::of(subject, settings, report, &|| self.is_over());
         self.result.counterexample = Some(Box::new(counterexample));
     }
 
@@ -204,8 +204,7 @@ impl<'a> Verifier<'a> {
         let neighbours = neighbourhood.neighbours(passing.settings);
         while self.result.passes < passes && self.budget > 0 && !self.has_too_many_misses() {
             let number = self.result.runs + 1;
-            let run = || neighbourhood.run(subject, &neighbours, number, &passing.report, &|| self.is_over());
-            let attempt = subject.at_home(run);
+            let attempt = neighbourhood.run(subject, &neighbours, number, &passing.report, &|| self.is_over());
             self.budget = self.budget.saturating_sub(attempt.cost);
             match attempt.ending {
                 Ending::Fails(settings, report) if self.counts_as_failure(subject, &report) => {

@@ -43,31 +43,46 @@ impl Drop for Sharing {
     }
 }
 
-impl ChildPool {
-    /// Performs a job with this thread and the children that it leases on one core. They take turns, and waking another
-    /// core for each turn would double the CPU time.
-    pub fn on_one_core(job: &mut dyn FnMut()) {
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        let _pin = if is_active() { None } else { Some(rumormill_supervisor::cores::Pin::here()) };
-        job();
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod one_core {
+    use rumormill_supervisor::cores::Pin;
+
+    use crate::lock_step::{Shared, lock};
+
+    /// Holds this thread and its child on one core until it is dropped. They take turns, and waking another core for
+    /// each turn would double the CPU time.
+    pub(super) struct OneCore<'a> {
+        pin: Option<Pin>,
+        child: &'a Shared,
     }
 
-    /// Calls `job` until it returns false, with up to `width` calls in progress at once if the program allows that.
-    pub fn interleave(&self, width: usize, job: &(dyn Fn() -> bool + Sync)) {
-        if self.extensions.interleaves {
-            Self::on_one_core(&mut || self.share_child(width, job));
-        } else {
-            while job() {}
+    impl<'a> OneCore<'a> {
+        pub(super) fn share(child: &'a Shared) -> Self {
+            let pin = Some(Pin::here());
+            lock(child).fetch_child();
+            Self { pin, child }
         }
     }
 
-    fn share_child(&self, width: usize, job: &(dyn Fn() -> bool + Sync)) {
-        let Ok(lease) = self.lease() else {
+    impl Drop for OneCore<'_> {
+        fn drop(&mut self) {
+            self.pin = None;
+            lock(self.child).fetch_child();
+        }
+    }
+}
+
+impl ChildPool {
+    /// Calls `job` until it returns false, with up to `width` calls in progress at once if the program allows that.
+    pub fn interleave(&self, width: usize, job: &(dyn Fn() -> bool + Sync)) {
+        let Some(lease) = self.extensions.interleaves.then(|| self.lease().ok()).flatten() else {
             while job() {}
             return;
         };
         SHARED.set(Some(lease.child.clone()));
         let _sharing = Sharing;
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        let _core = one_core::OneCore::share(&lease.child);
         let has_jobs = AtomicBool::new(true);
         let work = || {
             while job() {

@@ -326,8 +326,6 @@ impl Runnable for External {
             if !self.program.arguments.contains_key(Program::ISOLATE) {
                 subject = subject.formerly_shared();
             }
-        } else {
-            subject = subject.with_home(|job| ChildPool::on_one_core(job));
         }
         if pool.has_keys() {
             subject = subject.identified_by::<Remote>(Remote::identify);
