@@ -135,7 +135,9 @@ impl Meter {
             Kind::Delivered => self.messages_in_flight.touch(event.cause.unwrap_or_default()),
             Kind::Progress => {
                 self.peers.touch(event.peer);
-                self.targets.iter().take(2).for_each(|target| target.touch(event.peer));
+                for target in self.targets.iter().take(2) {
+                    target.touch(event.peer);
+                }
             }
             _ => {}
         }

@@ -67,7 +67,9 @@ impl Progress {
         if event.kind == Kind::Progress {
             self.peers.touch(event.peer);
             self.done_at.touch(event.peer);
-            self.targets.iter().take(2).for_each(|(_, peers)| peers.touch(event.peer));
+            for (_, peers) in self.targets.iter().take(2) {
+                peers.touch(event.peer);
+            }
         }
     }
 
