@@ -21,14 +21,13 @@ const LIBRARIES: [&str; 3] = ["aiohttp==3.14.5", "pyipv8==3.2.1", PYTEST];
 const LINTERS: [&str; 2] = ["mypy==2.5.0", "ruff==0.17.8"];
 
 /// The sources that mypy checks together. ruff checks all sources and the tests.
-const SOURCES: [&str; 14] = [
+const SOURCES: [&str; 13] = [
     "python/rumormill",
     "crates/cli/src/new/server/client.py",
     "crates/cli/src/new/server/server.py",
     "benches/speed",
     "benches/tokio/libraries.py",
     "benches/real-bugs/python",
-    "benches/stateright/abd_model.py",
     "benches/communities/ipv8_peer.py",
     "examples/asyncio",
     "examples/ipv8",
