@@ -5,6 +5,7 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::ops::Deref;
+use std::sync::Arc;
 
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -12,7 +13,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// The maximum number of bytes stored inline.
 const SHORT: usize = 22;
 
-/// A byte string, usually text. Up to 22 bytes are stored inline.
+/// A byte string, usually text. Up to 22 bytes are stored inline, and clones share a longer one.
 ///
 /// Human-readable formats serialize it as a string, in which invalid UTF-8 is replaced.
 #[derive(Clone, PartialEq, Eq)]
@@ -23,7 +24,7 @@ pub struct Bytes(Repr);
 enum Repr {
     /// The zero-padded bytes and their length.
     Short([u8; SHORT], u8),
-    Long(Box<[u8]>),
+    Long(Arc<[u8]>),
 }
 
 // Keep `Bytes` small, because every request and stored record contains some.
@@ -106,7 +107,7 @@ impl From<&[u8]> for Bytes {
 
 impl From<Vec<u8>> for Bytes {
     fn from(bytes: Vec<u8>) -> Self {
-        if bytes.len() <= SHORT { Self::from(bytes.as_slice()) } else { Self(Repr::Long(bytes.into())) }
+        Self::from(bytes.as_slice())
     }
 }
 
