@@ -37,6 +37,17 @@ pub struct KeyStore {
     bytes: u64,
     /// Mixed into every actor ID, and regenerated after a disk rollback so that the dots of lost writes are not reused.
     epoch: u64,
+    #[serde(skip)]
+    durability: Durability,
+}
+
+/// Knows how many of the writes of records are durable, which spares eviction from reading each record back.
+#[derive(Clone, Debug, Default)]
+struct Durability {
+    writes: u64,
+    durable_writes: u64,
+    /// A write that has created a record. Only it can have put that actor on the disk, and writes are durable in order.
+    witness: Option<(u64, Id, Actor)>,
 }
 
 /// The stored state of a key.
@@ -47,6 +58,9 @@ struct Record {
     actor: Actor,
     #[serde(rename = "print")]
     fingerprint: u128,
+    /// The number of its latest write: see [`Durability`].
+    #[serde(skip)]
+    write: u64,
 }
 
 /// Per-key metadata that lets anti-entropy, expiry and garbage collection run without reading values.
@@ -176,7 +190,7 @@ impl KeyStore {
         if cached.is_some() || !self.index.contains_key(&key) {
             return cached;
         }
-        let record = cx.stored(&name(key)).and_then(|bytes| postcard::from_bytes(&bytes).ok());
+        let record = Record::stored(cx, key);
         if record.is_none() {
             cx.halt(format_args!("the key {key} can no longer be read from the disk; start the node again"));
         }
@@ -187,6 +201,7 @@ impl KeyStore {
         if let Some(summary) = self.index.remove(&key) {
             self.bytes -= u64::from(summary.bytes);
             self.roots.remove(&key);
+            self.durability.witness.take_if(|(_, witness, _)| *witness == key);
             self.uncache(key);
             cx.write(name(key), None);
         }
@@ -241,10 +256,11 @@ impl KeyStore {
         record: Option<Record>,
         change: impl FnOnce(&mut Versions, Actor) -> Result<bool, Crowded>,
     ) -> Result<bool, Crowded> {
+        let is_new = record.is_none();
         let mut record = record.unwrap_or_else(|| {
             // Use a new actor ID, so that no dot is assigned twice. See `Actor`.
             let actor = Actor::for_replica(cx.rng.next_u64() ^ cx.now.as_nanos());
-            Record { versions: Versions::default(), actor, fingerprint: 0 }
+            Record { versions: Versions::default(), actor, fingerprint: 0, write: 0 }
         });
         let before = record.versions.clone();
         let changed = change(&mut record.versions, Actor::for_replica(record.actor.0 ^ self.epoch));
@@ -259,6 +275,11 @@ impl KeyStore {
             record.fingerprint = fingerprint(key, &record.versions);
             self.summarize(key, &record.versions, record.fingerprint);
             cx.write(name(key), postcard::to_vec(&record).ok());
+            self.durability.writes += 1;
+            record.write = self.durability.writes;
+            if is_new {
+                self.durability.witness.get_or_insert((record.write, key, record.actor));
+            }
             if !self.uncache(key) && cx.config.cache_bytes.is_some() {
                 self.eviction_order.push_back(key);
             }
@@ -298,7 +319,7 @@ impl KeyStore {
             if record.is_some() && self.cached_bytes <= limit {
                 return;
             }
-            if record.is_some_and(|record| cx.stored(&name(key)) != postcard::to_vec(record).ok()) {
+            if record.is_some_and(|record| !self.durability.covers(cx, key, record)) {
                 // Move the key to the back of the queue, so that frequent writes to it do not block other evictions.
                 return self.eviction_order.rotate_left(1);
             }
@@ -308,7 +329,25 @@ impl KeyStore {
     }
 }
 
+impl Durability {
+    /// Whether the disk has this record.
+    fn covers(&mut self, cx: &Context<'_, Dht>, key: Id, record: &Record) -> bool {
+        if record.write > self.durable_writes
+            && let Some((write, witness, actor)) = self.witness
+            && Record::stored(cx, witness).is_some_and(|stored| stored.actor == actor)
+        {
+            self.durable_writes = write;
+            self.witness = None;
+        }
+        record.write <= self.durable_writes || cx.stored(&name(key)) == postcard::to_vec(record).ok()
+    }
+}
+
 impl Record {
+    fn stored(cx: &Context<'_, Dht>, key: Id) -> Option<Self> {
+        postcard::from_bytes(&cx.stored(&name(key))?).ok()
+    }
+
     fn size(&self) -> usize {
         size_of::<Self>() + self.versions.size()
     }
