@@ -104,11 +104,6 @@ impl Client {
         Server::find(server, PORTS, RESPONSE_TIMEOUT, "rumormill ring node", is_node).map(Self)
     }
 
-    /// Returns a new client for the same node, with its own connections.
-    pub(super) fn separate(&self) -> Self {
-        Self(Server { url: self.0.url.clone(), agent: self.0.agent.config().clone().into() })
-    }
-
     /// Returns the node's status and neighbors.
     pub(super) fn about(&self) -> Result<About, ClientError> {
         self.0.json("/v1/ring")

@@ -15,7 +15,7 @@ use serde::Serialize;
 
 use super::client::{Client, ClientError, Incoming, Source, UPLOAD_ATTEMPTS, Under};
 use super::local::{self, DEPTH_MAX, Unchanged};
-use super::parallel_upload;
+use super::small_files;
 use rumormill_cli::bar::Bar;
 use rumormill_cli::output;
 
@@ -66,7 +66,7 @@ pub(super) struct Transfer<'a> {
 #[derive(Clone)]
 pub(super) struct Uploaded {
     pub(super) written: Written,
-    blocks: Vec<Id>,
+    pub(super) blocks: Vec<Id>,
 }
 
 /// A reader that hashes the bytes that pass through it.
@@ -186,11 +186,8 @@ impl<'a> Transfer<'a> {
     }
 
     fn put_small_files(&mut self, folder: &Path) -> Result<(), ClientError> {
-        let put = |client: &Client, path: &Path| {
-            with_file(path, |file| upload(client, Under::Nothing, Kind::File, file, &mut |_| {}))
-        };
         let Self { client, bar, total, moved, uploaded, .. } = self;
-        parallel_upload::small_files(client, folder, uploaded, put, |file| {
+        small_files::upload(client, folder, uploaded, |file| {
             moved.count_file(&file.written);
             bar.set(moved.bytes, (*total).max(moved.bytes), || output::bytes(moved.bytes));
         })

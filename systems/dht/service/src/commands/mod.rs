@@ -9,11 +9,11 @@ mod local;
 #[cfg(feature = "jobs")]
 mod map;
 mod node;
-mod parallel_upload;
 mod prompt;
 mod requests;
 mod seeds;
 mod share;
+mod small_files;
 mod sync;
 mod watch;
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::{Duration, Instant};
 
 use rumormill_core::Bytes;
 use rumormill_dht_protocol::content::{Builder, Built, Kind, Reader};
@@ -11,8 +12,14 @@ use tokio::task::{JoinHandle, JoinSet};
 
 use super::{Node, RingError, Upload};
 
-/// The maximum number of blocks in flight per upload or download.
+/// The number of blocks in flight in a download, and at the start of an upload.
 const CONCURRENCY: usize = 16;
+
+/// An upload widens its window up to this many blocks, so that more of them share a sync of each replica's disk.
+const WINDOW_MAX: usize = 128;
+
+/// It does so while blocks are stored within this time. On a slow link, they would queue until they are sent again.
+const PROMPT: Duration = Duration::from_millis(100);
 
 /// The result of writing a file or directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,7 +38,10 @@ pub struct Stored {
 pub struct Writing {
     node: Node,
     builder: Builder,
-    in_flight: JoinSet<Result<(), RingError>>,
+    /// Each task returns how long its block has taken.
+    in_flight: JoinSet<Result<Duration, RingError>>,
+    /// The number of blocks that may be in flight.
+    window: usize,
     blocks: u64,
     /// The upload's state when writing to the ring, or `None` when writing only to this node.
     resumes: Option<Arc<Resumes>>,
@@ -74,7 +84,14 @@ impl Node {
 impl Writing {
     /// Creates a writer that stores blocks only on this node.
     pub(super) fn here(node: Node, kind: Kind) -> Self {
-        Self { node, builder: Builder::new(kind), in_flight: JoinSet::new(), blocks: 0, resumes: None }
+        Self {
+            node,
+            builder: Builder::new(kind),
+            in_flight: JoinSet::new(),
+            window: CONCURRENCY,
+            blocks: 0,
+            resumes: None,
+        }
     }
 
     /// Appends bytes. Waits while the maximum number of blocks is in flight.
@@ -103,18 +120,22 @@ impl Writing {
 
     async fn send(&mut self, blocks: Vec<Built>) -> Result<(), RingError> {
         for block in blocks {
-            while self.in_flight.len() >= CONCURRENCY
+            while self.in_flight.len() >= self.window
                 && let Some(kept) = self.in_flight.join_next().await
             {
-                kept.map_err(|_| RingError::Stopped)??;
+                let took = kept.map_err(|_| RingError::Stopped)??;
+                let window = if took < PROMPT { self.window + 1 } else { self.window - 1 };
+                self.window = window.clamp(CONCURRENCY, WINDOW_MAX);
             }
             self.blocks += 1;
             let (node, resumes) = (self.node.clone(), self.resumes.clone());
             self.in_flight.spawn(async move {
+                let began = Instant::now();
                 match resumes {
-                    Some(resumes) => write_block(node, block, resumes).await,
-                    None => node.store_local_block(block).await,
+                    Some(resumes) => write_block(node, block, resumes).await?,
+                    None => node.store_local_block(block).await?,
                 }
+                Ok(began.elapsed())
             });
         }
         Ok(())
