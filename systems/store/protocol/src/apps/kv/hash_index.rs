@@ -6,8 +6,14 @@ const WAYS: usize = 8;
 /// A key's hash and the index of its row in the table.
 type IndexEntry = (u32, u32);
 
-/// Marks an unused entry. No row has this number.
-const FREE: IndexEntry = (0, u32::MAX);
+/// No row has this number.
+const NO_ROW: u32 = u32::MAX;
+
+/// Marks an unused entry of a set that has never been full, and so has all of its keys.
+const FREE: IndexEntry = (0, NO_ROW);
+
+/// Marks an unused entry of any other set.
+const VACATED: IndexEntry = (1, NO_ROW);
 
 #[derive(Clone, Copy, Debug)]
 #[repr(align(64))]
@@ -35,28 +41,40 @@ impl HashIndex {
     #[inline]
     pub(super) fn of(&self, tag: u32) -> impl Iterator<Item = u32> {
         let Set(index) = &self.sets[self.set(tag)];
-        index.iter().filter(move |entry| entry.0 == tag && **entry != FREE).map(|&(_, row)| row)
+        index.iter().filter(move |entry| entry.0 == tag && entry.1 != NO_ROW).map(|&(_, row)| row)
+    }
+
+    /// Whether all rows whose keys have this hash are indexed.
+    #[inline]
+    pub(super) fn has_all_of(&self, tag: u32) -> bool {
+        self.sets[self.set(tag)].0.contains(&FREE)
     }
 
     /// Indexes a row that is not indexed yet, if its set has room.
     pub(super) fn add(&mut self, tag: u32, row: u32) {
-        self.replace(tag, FREE, (tag, row));
+        self.replace(tag, self.unused(tag), (tag, row));
     }
 
     pub(super) fn remove(&mut self, tag: u32, row: u32) {
-        self.replace(tag, (tag, row), FREE);
+        self.replace(tag, (tag, row), self.unused(tag));
     }
 
-    /// Resizes the index for `keys` keys. Sets are at most half full on average, so about 1 % of the keys do not fit.
-    pub(super) fn fit(&mut self, keys: usize) {
+    /// Resizes the index for `keys` keys, whose hashes are `tags`, by row. Sets are at most half full on average, so
+    /// about 1 % of the keys do not fit.
+    pub(super) fn fit(&mut self, keys: usize, tags: impl Iterator<Item = u32>) {
         let needed = keys.div_ceil(WAYS / 2).next_power_of_two();
         if (needed..=4 * needed).contains(&self.sets.len()) {
             return;
         }
-        let before = std::mem::replace(self, Self::with_sets(needed));
-        for (tag, row) in before.sets.into_iter().flat_map(|set| set.0).filter(|entry| *entry != FREE) {
+        *self = Self::with_sets(needed);
+        for (row, tag) in (0..).zip(tags) {
             self.add(tag, row);
         }
+    }
+
+    /// Returns the mark of the unused entries in a hash's set.
+    fn unused(&self, tag: u32) -> IndexEntry {
+        if self.has_all_of(tag) { FREE } else { VACATED }
     }
 
     fn set(&self, tag: u32) -> usize {

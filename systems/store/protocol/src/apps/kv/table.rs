@@ -43,7 +43,12 @@ impl<K: Key, V: Default> Table<K, V> {
 
     pub(super) fn get(&self, key: &K) -> Option<&V> {
         let rows = self.0.as_ref()?;
-        let number = rows.indexed_row(key.tag(), key).or_else(|| rows.numbers.get(key).copied())?;
+        let tag = key.tag();
+        let number = match rows.indexed_row(tag, key) {
+            Some(number) => number,
+            None if rows.index.has_all_of(tag) => return None,
+            None => *rows.numbers.get(key)?,
+        };
         Some(&rows.at(number).1)
     }
 
@@ -98,15 +103,15 @@ impl<K: Key, V: Default> Rows<K, V> {
         assert!(self.numbers.len() < u32::MAX as usize, "a table has fewer than 2³² keys");
         let next = self.numbers.len() as u32;
         let number = *self.numbers.entry(key.clone()).or_insert(next);
+        self.index.add(tag, number);
         if number == next {
             let row = (key.clone(), V::default());
             match self.chunks.last_mut().filter(|chunk| chunk.len() < CHUNK) {
                 Some(chunk) => chunk.push(row),
                 None => self.chunks.push(vec![row]),
             }
-            self.index.fit(self.numbers.len());
+            self.fit_index();
         }
-        self.index.add(tag, number);
         number
     }
 
@@ -123,7 +128,11 @@ impl<K: Key, V: Default> Rows<K, V> {
             self.numbers.insert(key.clone(), number);
             *self.at_mut(number) = (key, value);
         }
-        self.index.fit(self.numbers.len());
+        self.fit_index();
+    }
+
+    fn fit_index(&mut self) {
+        self.index.fit(self.numbers.len(), self.chunks.iter().flatten().map(|(key, _)| key.tag()));
     }
 }
 
