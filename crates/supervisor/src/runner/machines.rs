@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use rumormill_core::facts::Refusal;
 use rumormill_kernel::driver::Input;
+use rustix::time::{ClockId, clock_gettime};
 
 use super::cores::Pin;
 use super::history::History;
@@ -211,7 +212,7 @@ impl Machines {
             self.running
                 .insert(ticket, Running { machine, unsaved_work: Duration::ZERO, snapshot_cost: Duration::ZERO });
         }
-        let began = now();
+        let began = coarse_now();
         let running = self.running.get_mut(&ticket).ok_or("has lost its processes")?;
         let seconds = activation.clocks.monotonic as f64 / 1e9;
         tracing::trace!("activation of {} at {seconds:.9} s", running.machine.name());
@@ -228,7 +229,7 @@ impl Machines {
             answer
         })?;
         tracing::trace!("end of the activation {key:x?}");
-        running.unsaved_work += now() - began;
+        running.unsaved_work += coarse_now() - began;
         let kept = (!ticket.is_cold).then(|| Arc::new(outcome.clone()));
         let end = Entry::Ends { calls: outcome.calls, marks: running.machine.take_marks(), outcome: kept };
         let Some(difference) = difference.or_else(|| memo.add(key, end, is_shared).err()) else { return Ok(outcome) };
@@ -253,6 +254,11 @@ impl Running {
         self.unsaved_work = Duration::ZERO;
         self.snapshot_cost = now() - began;
     }
+}
+
+/// Returns the time of Linux's last tick, which unlike [`now`] needs no system call. The errors cancel out in a sum.
+fn coarse_now() -> Duration {
+    clock_gettime(ClockId::MonotonicCoarse).try_into().unwrap_or_default()
 }
 
 fn note_obstacle(snapshots: &SnapshotCache, host: &str, why: String) {
