@@ -155,6 +155,34 @@ impl Events {
         }
     }
 
+    /// Returns the index of the segment of the event that [`Events::earliest`] found, and its row there.
+    pub(crate) fn location(&self, index: usize) -> (u32, u32) {
+        let cursor = &self.open[index];
+        let segment = self.segments[..self.waiting].iter().rposition(|segment| segment.number == cursor.number);
+        (segment.unwrap_or_default() as u32, (cursor.before + cursor.next as u64) as u32)
+    }
+
+    /// Passes at most `count_max` rows of a cursor, up to one that is wanted or is after `until`, and returns how many. It
+    /// leaves the last row of a batch.
+    #[inline]
+    pub(crate) fn pass_unwanted(
+        &mut self,
+        index: usize,
+        until: Instant,
+        count_max: u64,
+        is_wanted: impl Fn(&Batch, usize) -> bool,
+    ) -> u64 {
+        let Cursor { batch, next, .. } = &mut self.open[index];
+        let first = *next;
+        let end = batch.len().saturating_sub(1).min(first + count_max as usize);
+        while *next < end && batch.times[*next] <= until.as_nanos() && !is_wanted(batch, *next) {
+            *next += 1;
+        }
+        let passed = (*next - first) as u64;
+        self.count += passed;
+        passed
+    }
+
     /// Takes the event that [`Events::earliest`] found, without copying its strings.
     #[inline]
     pub(crate) fn pick(&mut self, index: usize) -> Option<EventRef<'_>> {

@@ -118,11 +118,19 @@ impl Run {
     /// # Errors
     /// As for [`Run::open`].
     pub fn named(run: &str, runs: &Path) -> Result<Self, OpenError> {
+        Self::at(&Self::folder_of(run, runs)?)
+    }
+
+    /// Returns the folder that [`Run::named`] would open.
+    ///
+    /// # Errors
+    /// When there is no such run.
+    pub fn folder_of(run: &str, runs: &Path) -> Result<PathBuf, OpenError> {
         let folder = runs.join(run);
         if !name::is_plain(run) || !folder.join("run.json").is_file() {
             return Err(OpenError::NotFound { name: run.into(), runs: runs.into() });
         }
-        Self::at(&folder)
+        Ok(folder)
     }
 
     /// Opens the run in this folder.

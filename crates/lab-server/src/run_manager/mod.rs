@@ -104,6 +104,17 @@ impl RunManager {
         self.recordings.open(id).map(Found::Recorded)
     }
 
+    /// Returns the folder of a run, or `None` if it is not recorded. Unlike [`RunManager::find`], this loads no events.
+    ///
+    /// # Errors
+    /// Fails if there is no such run.
+    pub fn folder(&self, id: &str) -> Result<Option<PathBuf>, OpenError> {
+        match self.own().into_iter().find(|run| run.is_named(id)) {
+            Some(run) => Ok(run.view.lock().run().folder.as_ref().map(PathBuf::from)),
+            None => rumormill_trace::Run::folder_of(id, &self.runs_dir).map(Some),
+        }
+    }
+
     /// Lists the runs that this lab started, followed by the recorded runs. Each group is sorted newest first.
     pub fn list(&self) -> Vec<RunLine> {
         let live: Vec<Arc<LiveRun>> = self.lock().runs.values().rev().cloned().collect();

@@ -38,12 +38,11 @@ struct ResponseCache {
 impl History {
     /// Returns a run's recording, refreshed if it is still being written.
     pub(super) fn run(&self, lab: &Lab, id: &str) -> Result<Arc<Run>, ApiError> {
-        let folder = lab.manager.find(id)?.view().lock().run().folder.clone();
-        let folder = folder.ok_or_else(|| {
+        let folder = lab.manager.folder(id)?.ok_or_else(|| {
             ApiError::conflict("this run is not recorded, so its events cannot be queried")
                 .next("run it again with recording on")
         })?;
-        let known = lock(&self.open).iter().find(|run| run.folder().as_os_str() == folder.as_str()).cloned();
+        let known = lock(&self.open).iter().find(|run| run.folder() == folder).cloned();
         let run = match known {
             Some(run) if run.file().state == State::Ended => run,
             Some(run) => {
@@ -51,7 +50,7 @@ impl History {
                 run.refresh()?;
                 Arc::new(run)
             }
-            None => Arc::new(Run::at(folder.as_ref())?),
+            None => Arc::new(Run::at(&folder)?),
         };
         let mut open = lock(&self.open);
         open.retain(|known| known.folder() != run.folder());

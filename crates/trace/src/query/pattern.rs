@@ -15,7 +15,7 @@ use std::time::Duration;
 use rumormill_core::explanation::Names;
 use rumormill_core::trace::{EventId, Kind};
 
-use crate::batch::EventRef;
+use crate::batch::{Batch, EventRef};
 
 /// Maximum length of a pattern, in bytes.
 pub const PATTERN_BYTES_MAX: usize = 1_000;
@@ -114,6 +114,14 @@ impl Part {
     /// Whether the part looks for a text in messages that arrive or are lost. Only the event that sends one has that.
     pub(super) fn reads_sends(&self) -> bool {
         matches!(self.kind, Some(Kind::Delivered | Kind::Dropped)) && !self.texts.is_empty()
+    }
+
+    /// Whether a [`Matcher`] needs to see this row. It reads only columns of numbers, and so is much faster.
+    #[inline]
+    pub(super) fn may_concern(&self, batch: &Batch, row: usize) -> bool {
+        let kind = batch.kinds[row];
+        let has_peer = self.peer.is_none_or(|peer| batch.peers[row] == u64::from(peer));
+        has_peer && self.kind.is_none_or(|wanted| kind == wanted) || self.reads_sends() && kind == Kind::Sent
     }
 }
 

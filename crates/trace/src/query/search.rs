@@ -1,15 +1,14 @@
 //! Executes searches: matches events by their attributes and by the events that do or do not follow them.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
-use std::ops::ControlFlow;
 
 use rumormill_core::Instant;
 use rumormill_core::time::nanos;
 use rumormill_core::trace::{Event, EventId};
 
-use super::pattern::{Follow, Matcher, Pattern};
-use super::{count, each};
-use crate::batch::EventRef;
+use super::count;
+use super::pattern::{Follow, Matcher, Part, Pattern};
+use crate::batch::{Batch, EventRef};
 use crate::segment::Projection;
 use crate::{Run, State};
 
@@ -86,43 +85,63 @@ impl Run {
         // If the cursor's event no longer exists, the search starts from the beginning.
         search.cursor = since.and(query.after);
         let from = since.unwrap_or_default().max(query.from.unwrap_or_default());
+        let until = query.to.unwrap_or(Instant::MAX);
+        let first = &query.pattern.first;
+        let second = query.pattern.second.as_ref().map(|follow| &follow.part);
+        let reads_sends = first.reads_sends() || second.is_some_and(Part::reads_sends);
+        let may_concern =
+            |batch: &Batch, row| first.may_concern(batch, row) || second.is_some_and(|it| it.may_concern(batch, row));
+
+        let mut events = self.events_since(query.projection(), if reads_sends { Instant::ZERO } else { from });
         let (mut scanned, mut is_cut) = (0, false);
-        let Pattern { first, second } = &query.pattern;
-        let reads_sends = first.reads_sends() || second.as_ref().is_some_and(|follow| follow.part.reads_sends());
-        each(self, query.projection(), if reads_sends { Instant::ZERO } else { from }, |event| {
+        while !is_cut && let Some(index) = events.earliest() {
+            let Ok(index) = index else { continue };
+            let location = events.location(index);
+            let Some(event) = events.pick(index) else { continue };
             if event.time < from {
-                search.skip(event);
-                return ControlFlow::Continue(());
+                search.skip(&event);
+                continue;
             }
-            if query.to.is_some_and(|to| event.time > to) {
-                return ControlFlow::Break(());
+            if event.time > until {
+                break;
             }
             scanned += 1;
-            search.take(event);
+            search.take(&event, location);
             is_cut = search.found.len() > limit || scanned == SCANNED_MAX;
-            if is_cut { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-        });
+            if !is_cut && search.cursor.is_none() {
+                scanned += events.pass_unwanted(index, until, SCANNED_MAX - scanned - 1, may_concern);
+            }
+        }
         if !is_cut && self.file().state != State::Running {
             search.end();
         }
         let more = is_cut || search.found.len() > limit;
         search.found.truncate(limit);
-        let next = search.found.last().map(|result| result.0.0).or(search.last).filter(|_| more);
+        let next = search.found.last().map(|(first, _)| first.id).or(search.last).filter(|_| more);
         Found { results: self.results(&search.found), more, next, scanned }
     }
 
     /// Loads the full events that the hits refer to.
     fn results(&self, found: &[Hit]) -> Vec<(Event, Option<Event>)> {
-        let ids = found.iter().flat_map(|(first, second)| std::iter::once(first).chain(second)).map(|&(id, _)| id);
-        let events: BTreeMap<EventId, Event> =
-            self.find(&ids.collect::<Vec<_>>()).into_iter().map(|event| (event.id, event)).collect();
-        let event = |&(id, _): &(EventId, Instant)| events.get(&id).cloned();
+        let all = found.iter().flat_map(|(first, second)| std::iter::once(first).chain(second));
+        let locations = Vec::from_iter(all.map(|seen| seen.location));
+        let events = BTreeMap::from_iter(self.read_at(&locations).into_iter().map(|event| (event.id, event)));
+        let event = |seen: &Seen| events.get(&seen.id).cloned();
         found.iter().filter_map(|(first, second)| Some((event(first)?, second.as_ref().and_then(event)))).collect()
     }
 }
 
-/// A search result: the id and time of the first event, and of the second event if there is one.
-type Hit = ((EventId, Instant), Option<(EventId, Instant)>);
+/// An event that a search has come across.
+#[derive(Clone, Copy)]
+struct Seen {
+    id: EventId,
+    time: Instant,
+    /// The index of its segment, and its row.
+    location: (u32, u32),
+}
+
+/// A search result: the first event, and the second if there is one.
+type Hit = (Seen, Option<Seen>);
 
 struct Search<'a> {
     first: Matcher<'a>,
@@ -144,14 +163,13 @@ struct Search<'a> {
 }
 
 struct Waiting {
-    id: EventId,
-    time: Instant,
+    seen: Seen,
     resolution: Resolution,
 }
 
 enum Resolution {
     Open,
-    Followed(EventId, Instant),
+    Followed(Seen),
     NotFollowed,
 }
 
@@ -180,10 +198,11 @@ impl<'a> Search<'a> {
         }
     }
 
-    fn take(&mut self, event: &EventRef<'_>) {
+    fn take(&mut self, event: &EventRef<'_>, location: (u32, u32)) {
+        let seen = Seen { id: event.id, time: event.time, location };
         self.last = Some(event.id);
         self.expire(event.time);
-        self.follow(event);
+        self.follow(event, seen);
         let is_first = self.first.matches(event)
             && self.cause.is_none_or(|cause| event.cause == Some(cause))
             && self.cursor.is_none();
@@ -194,7 +213,7 @@ impl<'a> Search<'a> {
             return;
         }
         let Some(follow) = self.follow else {
-            self.found.push(((event.id, event.time), None));
+            self.found.push((seen, None));
             return;
         };
         if self.waiting.len() == WAITING_MAX {
@@ -203,11 +222,11 @@ impl<'a> Search<'a> {
         }
         let number = self.left + self.waiting.len() as u64;
         self.open.entry(key(follow, event)).or_default().push(number);
-        self.waiting.push_back(Waiting { id: event.id, time: event.time, resolution: Resolution::Open });
+        self.waiting.push_back(Waiting { seen, resolution: Resolution::Open });
     }
 
     /// If `event` matches the second part of the pattern, resolves the pending matches that it follows.
-    fn follow(&mut self, event: &EventRef<'_>) {
+    fn follow(&mut self, event: &EventRef<'_>, seen: Seen) {
         let (Some(follow), Some(second)) = (self.follow, &mut self.second) else { return };
         if !second.matches(event) {
             return;
@@ -218,13 +237,13 @@ impl<'a> Search<'a> {
             let Some(first) = number.checked_sub(left).and_then(|index| waiting.get_mut(index as usize)) else {
                 return false;
             };
-            let is_after = if first.id.peerid() == event.id.peerid() {
-                count(event.id) > count(first.id)
+            let is_after = if first.seen.id.peerid() == event.id.peerid() {
+                count(event.id) > count(first.seen.id)
             } else {
-                event.time > first.time
+                event.time > first.seen.time
             };
             if is_after && matches!(first.resolution, Resolution::Open) {
-                first.resolution = Resolution::Followed(event.id, event.time);
+                first.resolution = Resolution::Followed(seen);
             }
             !is_after
         });
@@ -238,7 +257,7 @@ impl<'a> Search<'a> {
     fn expire(&mut self, now: Instant) {
         let Some(within) = self.follow.and_then(|follow| follow.within) else { return };
         let within = nanos(within);
-        let is_expired = |first: &Waiting| first.time.as_nanos().saturating_add(within) < now.as_nanos();
+        let is_expired = |first: &Waiting| first.seen.time.as_nanos().saturating_add(within) < now.as_nanos();
         // The queue is in time order, so the expired matches form a prefix.
         for first in self.waiting.iter_mut().take_while(|first| is_expired(first)) {
             if matches!(first.resolution, Resolution::Open) {
@@ -263,10 +282,9 @@ impl<'a> Search<'a> {
         let is_absent = self.follow.is_some_and(|follow| follow.is_absent);
         while let Some(first) = self.waiting.pop_front_if(|first| !matches!(first.resolution, Resolution::Open)) {
             self.left += 1;
-            let hit = (first.id, first.time);
             match first.resolution {
-                Resolution::Followed(id, time) if !is_absent => self.found.push((hit, Some((id, time)))),
-                Resolution::NotFollowed if is_absent => self.found.push((hit, None)),
+                Resolution::Followed(second) if !is_absent => self.found.push((first.seen, Some(second))),
+                Resolution::NotFollowed if is_absent => self.found.push((first.seen, None)),
                 _ => {}
             }
         }
