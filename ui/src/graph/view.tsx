@@ -12,6 +12,7 @@ import { GraphCanvas, GraphLoading } from "./canvas";
 import { Legend } from "./legend";
 import { PeerList } from "./peer-list";
 import { followPlan } from "./plan";
+import { acquireRenderClient, releaseRenderClient } from "./render-client";
 import { goal, hiddenKinds, hiddenRelations, layout, opened, transportKinds } from "./settings";
 import { layoutOf, showsSpread, Toolbar } from "./toolbar";
 import { useTree } from "./tree";
@@ -28,6 +29,11 @@ export function GraphView({ model }: { model: RunModel }) {
     opened.value = [];
     goal.value = null;
     return followPlan(model);
+  }, [model]);
+  // The render worker takes long to start, so it does that while the run is still loading.
+  useEffect(() => {
+    const client = acquireRenderClient(model);
+    return () => releaseRenderClient(client);
   }, [model]);
   // The highlighted path starts at the selected peer, so clear the path when nothing is selected.
   useEffect(() => {

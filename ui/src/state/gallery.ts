@@ -38,8 +38,8 @@ export function pollLab(): void {
       await loadRuns();
       if (experiments.peek() === null) await loadExperiments();
     }
-    setTimeout(() => void poll(), RUNS_EVERY_MS);
+    pollLater();
   };
-  void loadExperiments();
-  void poll();
+  const pollLater = () => setTimeout(() => void poll(), RUNS_EVERY_MS);
+  void Promise.all([loadExperiments(), loadRuns()]).then(pollLater);
 }

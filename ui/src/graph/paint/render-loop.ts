@@ -317,13 +317,15 @@ export class RenderLoop {
     if (this.transition?.isOver(began)) this.transition = null;
     this.frameRequested ||= this.transition !== null;
     this.moving ||= this.transition !== null;
+    // Nobody has touched a graph that has just opened, so its complete frame need not wait.
+    const idle_ms = this.drawnAt === 0 ? 0 : IDLE_MS;
     this.drawnAt = performance.now();
     this.paint_ms = this.drawnAt - began;
     budget.record(this.paint_ms);
     this.send(this.renderer.bitmap(this.drawnAt));
     const isComplete = this.drawn.length >= this.links.list.length || this.model.aggregated;
     if (!isComplete && !this.frameRequested)
-      this.idleTimer = setTimeout(() => this.renderAllLinks(), IDLE_MS);
+      this.idleTimer = setTimeout(() => this.renderAllLinks(), idle_ms);
   }
 
   /** Renders all links in time slices while idle. Any change cancels the rendering. */
