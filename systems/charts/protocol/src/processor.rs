@@ -58,6 +58,7 @@ pub(crate) fn start<D, P>(chart: &Chart<D, P>, cx: &mut Cx<'_, D, P>) -> Configu
 }
 
 /// Offers an event to the active state and then to its ancestors, until one handles it. Returns whether one did.
+#[inline(always)]
 pub(crate) fn dispatch<D, P>(
     chart: &Chart<D, P>,
     configuration: &mut Configuration,

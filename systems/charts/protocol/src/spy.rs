@@ -121,9 +121,13 @@ impl Spy {
     #[inline]
     pub(crate) fn step(&mut self, signal: Option<&Cow<'static, str>>, from: &'static str, to: &'static str) {
         if self.is_on {
-            let (machine, signal) = (self.machine.clone(), signal.cloned());
-            keep(&mut self.steps, Step { machine, signal, from, to });
+            self.keep_step(signal, from, to);
         }
+    }
+
+    #[cold]
+    fn keep_step(&mut self, signal: Option<&Cow<'static, str>>, from: &'static str, to: &'static str) {
+        keep(&mut self.steps, Step { machine: self.machine.clone(), signal: signal.cloned(), from, to });
     }
 
     pub(crate) fn lines(&self) -> impl Iterator<Item = String> {
@@ -140,6 +144,8 @@ impl Spy {
     }
 }
 
+/// This is cold, so that the code of a machine without instrumentation stays short.
+#[cold]
 fn keep<T>(lines: &mut VecDeque<T>, line: T) {
     if lines.len() == LINES_MAX {
         lines.pop_front();

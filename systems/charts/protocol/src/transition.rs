@@ -23,7 +23,7 @@ pub(crate) enum Restored {
     All,
 }
 
-/// A transition in progress.
+/// A transition in progress. The `inline` attributes keep rare steps out of the code of a transition between siblings.
 pub(crate) struct Traversal<'a, 'b, 'c, D, P> {
     pub(crate) chart: &'a Chart<D, P>,
     pub(crate) cx: &'b mut Cx<'c, D, P>,
@@ -43,6 +43,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
     }
 
     /// Takes a transition declared on `source`, starting from the innermost active state `from`.
+    #[inline(never)]
     pub(crate) fn follow(&mut self, from: Id, source: Id, target: Target) {
         // Exit before resolving the target, because this exit may record the history that the transition uses.
         self.exit_up_to(from, source);
@@ -59,8 +60,10 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
 
     /// Returns the state to enter: the target itself or, for a history transition, its last active substate.
     fn resolve(&mut self, Target { id, entry_kind }: Target) -> Id {
-        let left = self.configuration.left.get(&id).copied().filter(|_| entry_kind != Entry::Initial);
-        let Some(left) = left else { return id };
+        if entry_kind == Entry::Initial {
+            return id;
+        }
+        let Some(&left) = self.configuration.left.get(&id) else { return id };
         if entry_kind == Entry::DeepHistory {
             self.restored = Restored::Within(id);
             return left;
@@ -68,6 +71,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         self.chart.ancestors(left).find(|&inner| self.chart.parent(inner) == Some(id)).unwrap_or(id)
     }
 
+    #[inline(always)]
     fn enter(&mut self, id: Id) {
         let node = self.node(id);
         self.cx.spy.log_call(&ENTRY, node.name);
@@ -106,6 +110,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
     }
 
     /// Exits a state, and returns whether it has an exit action.
+    #[inline(always)]
     fn exit(&mut self, id: Id) -> bool {
         let node = self.node(id);
         if !node.regions.is_empty() {
@@ -158,6 +163,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
     }
 
     /// Enters the states below `outer` down to `target`, outermost first.
+    #[inline(never)]
     fn enter_within(&mut self, outer: Option<Id>, target: Id) {
         let (mut path, mut around) = (vec![target], self.search(target));
         while around != outer
@@ -204,6 +210,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
     }
 
     /// Performs a transition between states that are neither siblings nor parent and child.
+    #[inline(never)]
     fn go_general(&mut self, source: Id, source_parent: Option<Id>, target: Id, target_parent: Option<Id>) {
         // Collect the target's ancestors, stopping at the source if it is one of them.
         let (mut path, mut around) = (vec![target], target_parent);
