@@ -162,8 +162,8 @@ impl Events {
         (segment.unwrap_or_default() as u32, (cursor.before + cursor.next as u64) as u32)
     }
 
-    /// Passes at most `count_max` rows of a cursor, up to one that is wanted or is after `until`, and returns how many. It
-    /// leaves the last row of a batch.
+    /// Passes at most `count_max` rows of a cursor, up to one that is wanted, and returns how many. It leaves the batch's
+    /// last row up to `until`, from which the reader learns how much time has passed.
     #[inline]
     pub(crate) fn pass_unwanted(
         &mut self,
@@ -175,7 +175,7 @@ impl Events {
         let Cursor { batch, next, .. } = &mut self.open[index];
         let first = *next;
         let end = batch.len().saturating_sub(1).min(first + count_max as usize);
-        while *next < end && batch.times[*next] <= until.as_nanos() && !is_wanted(batch, *next) {
+        while *next < end && batch.times[*next + 1] <= until.as_nanos() && !is_wanted(batch, *next) {
             *next += 1;
         }
         let passed = (*next - first) as u64;

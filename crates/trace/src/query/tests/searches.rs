@@ -83,6 +83,15 @@ proptest! {
     }
 
     #[test]
+    fn a_search_counts_the_events_that_it_passes(steps in steps(), segments in 1_usize..4, to in 0_u64..300) {
+        let (_runs, run, events) = recorded(&generate(&steps, 1), segments);
+        let mut query = SearchQuery::new(Pattern::parse("dropped peer 3", &Default::default()).unwrap());
+        query.to = Some(Instant::from_nanos(to));
+        let expected = events.iter().filter(|event| event.time.as_nanos() <= to).count();
+        prop_assert_eq!(run.search(&query).scanned, expected as u64);
+    }
+
+    #[test]
     fn followed_and_not_followed_patterns_match_the_model(
         steps in steps(), segments in 1_usize..4, first in 0..PARTS.len(), second in 0..PARTS.len(),
         within in prop::option::of(0_u64..200), any: bool, is_absent: bool, limit in 1_usize..30,
