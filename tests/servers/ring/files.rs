@@ -114,14 +114,17 @@ fn symlinks_and_key_changes_do_not_corrupt_a_stored_folder() {
 fn folder_with_many_files_round_trips() {
     let folder = folder();
     let node = Node::start(folder.path(), &[]);
-    // Use more files than the uploader has connections, plus one that is too large to upload in parallel.
-    let files = (0..130).map(|number| (format!("{}/{number}", number % 3), number.to_string().repeat(number)));
+    // These are more blocks than fit in a batch, and one file is too large for any.
+    let files = (0..1100).map(|number| (format!("{}/{number}", number % 3), number.to_string().repeat(number % 130)));
     let files: Vec<_> = files.chain([("1/large".into(), "x".repeat(300_000))]).collect();
     for (name, text) in &files {
         let path = folder.path().join("in").join(name);
         fs::create_dir_all(path.parent().unwrap()).and_then(|()| fs::write(path, text)).unwrap();
     }
-    assert_eq!(node.run_json(&["put", "in", "--key", "many"]).expect(0).json()["files"], files.len());
+    let [first, again] = [(); 2].map(|()| node.run_json(&["put", "in", "--key", "many"]).expect(0).json());
+    assert_eq!(first["files"], files.len());
+    assert!(first["found"].as_u64() < Some(20), "{first}");
+    assert_eq!(again["found"], again["pieces"]);
     node.run_json(&["get", "many", "-o", "out"]).expect(0);
     assert!(
         files.iter().all(|(name, text)| fs::read_to_string(folder.path().join("out").join(name)).unwrap() == *text)
