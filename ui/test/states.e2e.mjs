@@ -104,6 +104,8 @@ async function flashes(lab, run) {
       globalThis.wasLit ||= document.querySelector(".chart-arrow.lit") !== null;
     }).observe(document.body, { subtree: true, childList: true, attributes: true });
   });
+  // At full speed, a busy machine passes more events in one frame than the view looks at.
+  await lab.page.selectOption(id("play-speed"), "0.01");
   await lab.click("play");
   await holds("playing through a transition highlights its arrow", () =>
     lab.page.evaluate(() => globalThis.wasLit),

@@ -83,7 +83,7 @@ impl Setup {
 #[test]
 fn put_and_sync_reupload_garbage_collected_blocks() {
     let setup = Setup::with_files();
-    setup.through(&proxy(&setup.node, Fault::Collects, 0), "put a --key folder").expect(0);
+    setup.through(&proxy(&setup.node, Fault::Collects, 100_000), "put a --key folder").expect(0);
     setup.ring(&["get", "folder", "--output", "copy"]).expect(0);
     setup.assert_equal("a", "copy");
 
