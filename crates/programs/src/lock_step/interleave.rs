@@ -75,7 +75,8 @@ mod one_core {
 impl ChildPool {
     /// Calls `job` until it returns false, with up to `width` calls in progress at once if the program allows that.
     pub fn interleave(&self, width: usize, job: &(dyn Fn() -> bool + Sync)) {
-        let Some(lease) = self.extensions.interleaves.then(|| self.lease().ok()).flatten() else {
+        let lease = if self.extensions.interleaves { self.lease().ok() } else { None };
+        let Some(lease) = lease else {
             while job() {}
             return;
         };

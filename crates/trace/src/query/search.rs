@@ -117,7 +117,11 @@ impl Run {
         }
         let more = is_cut || search.found.len() > limit;
         search.found.truncate(limit);
-        let next = search.found.last().map(|(first, _)| first.id).or(search.last).filter(|_| more);
+        let next = match search.found.last() {
+            _ if !more => None,
+            Some((first, _)) => Some(first.id),
+            None => search.last,
+        };
         Found { results: self.results(&search.found), more, next, scanned }
     }
 
